@@ -87,6 +87,7 @@ for need; do
   postgresql:quick | postgresql:gate) ;; # they only compile the backend on it
   postgresql:*)
     postgresql
+    program promtool prometheus
     [[ -x /usr/sbin/pgbouncer ]] || program pgbouncer
     ;;
   seaweedfs:long) seaweedfs ;;

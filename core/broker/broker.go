@@ -121,6 +121,7 @@ type Broker struct {
 
 	divergence    *divergence.Watch
 	history       *history.History
+	commits       *status.Commits
 	status        *status.Node
 	consensusPage page.Source
 
@@ -436,7 +437,7 @@ func (b *Broker) stable(context.Context) error {
 	case h.CrashLoop:
 		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s; %s", h.LastExit, causes.LeaveAdvice)
 	case h.StoreProblem != "":
-		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, causes.StoreAdvice(h.StoreProblem))
+		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, causes.StoreAdvice(h.StoreProblemKind))
 	}
 	return nil
 }

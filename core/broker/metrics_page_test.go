@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 const metricsPage = "../../docs/operations/metrics.md"
@@ -103,6 +104,27 @@ func TestRequestStages(t *testing.T) {
 	}
 }
 
+// A backend that wins an election and then commits nothing is noticed, although no client asks for anything.
+func TestABackendThatOnlyElects(t *testing.T) {
+	t.Parallel()
+	fake := consensustest.NewFake()
+	b := brokerAfterTrafficOn(t, fake)
+	await := func(want commits.State) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); b.commits.Logs().Metadata != want; time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("the metadata log never had the state %s", want)
+			}
+		}
+	}
+	await(commits.Committing)
+	fake.Cluster().Hold()
+	fake.Elect(2)
+	await(commits.NoCommits)
+	fake.Cluster().Release()
+	await(commits.Committing)
+}
+
 // countsOf returns the observation count of each histogram, per label set.
 func countsOf(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	families, err := reg.Gather()
@@ -124,7 +146,10 @@ func countsOf(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 
 // brokerAfterTraffic returns a broker that has served a producer and a consumer.
 func brokerAfterTraffic(t *testing.T) *Broker {
-	fake := consensustest.NewFake()
+	return brokerAfterTrafficOn(t, consensustest.NewFake())
+}
+
+func brokerAfterTrafficOn(t *testing.T, fake *consensustest.Fake) *Broker {
 	fake.Elect(1)
 	cfg := DefaultConfig()
 	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = int32(fake.ID()), "test", t.TempDir()

@@ -17,6 +17,9 @@ type Metrics struct {
 
 // buildStatus connects the components to the metrics and to the console's page about consensus.
 func (b *Broker) buildStatus() {
+	b.commits = &status.Commits{
+		Client: b.consensus.Client, Image: b.images.Current, Proposing: b.controller.Proposing, Lost: b.isLost, Topics: b.topicsView(),
+	}
 	b.status = &status.Node{
 		Broker: b.cfg.BrokerID, Log: b.logView(), Topics: b.topicsView(), Members: b.roster.Members, CaughtUp: b.caughtUp.Load,
 		Commits: b.replicas.CommitLatencies,
@@ -37,7 +40,7 @@ func (b *Broker) buildStatus() {
 }
 
 func (b *Broker) logView() status.Log {
-	return status.Log{Client: b.consensus.Client, Chain: b.consensus.Chain, Image: b.images.Current, Controller: b.controller}
+	return status.Log{Client: b.consensus.Client, Chain: b.consensus.Chain, Image: b.images.Current, Controller: b.controller, Commits: b.commits}
 }
 
 func (b *Broker) topicsView() status.Topics {

@@ -103,23 +103,39 @@ tests:
         exp_samples:
           - {labels: '{job="stuck", alertname="QuorateSwitchStuck"}', value: 1}
           - {labels: '{job="blocked", alertname="QuorateSwitchBlocked"}', value: 1}
+  - name: a node that is cut off from the metadata log, no leader at all, and a leader that commits nothing
+    interval: 1m
+    input_series:
+      - {series: 'quorate_failing_logs{job="cut", instance="a", log="metadata", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_failing_logs{job="cut", instance="b", log="metadata", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_failing_logs{job="unled", instance="a", log="metadata", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_failing_logs{job="unled", instance="b", log="metadata", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_failing_logs{job="stalled", instance="a", log="metadata", reason="no_commits"}', values: 1x5}
+      - {series: 'quorate_failing_logs{job="stalled", instance="b", log="metadata", reason="no_commits"}', values: 0x5}
+    promql_expr_test:
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{job="unled", alertname="QuorateMetadataNotCommitting"}', value: 1}
+          - {labels: '{job="stalled", alertname="QuorateMetadataNotCommitting"}', value: 1}
   - name: consensus topics
     interval: 1m
     input_series:
-      - {series: 'quorate_loglet_leaderless_groups{instance="a", backend="raft"}', values: 0 1 0 2x40}
+      - {series: 'quorate_failing_logs{instance="a", log="loglet", reason="no_leader"}', values: 0 1 0 2 0x40}
+      - {series: 'quorate_failing_logs{instance="a", log="loglet", reason="no_commits"}', values: 0 0 0 0 2x40}
       - {series: 'quorate_replication_backend_failing{instance="a", backend="raft"}', values: 1 0 1 0 1 0 1 0x40}
       - {series: 'quorate_replication_backend_failing{instance="b", backend="raft"}', values: 1 0x40}
       - {series: 'quorate_replication_fallback_partitions{job="quorate", instance="a", backend="raft", reason="out_of_sync"}', values: 4x40}
       - {series: 'quorate_replication_fallback_partitions{job="quorate", instance="b", backend="raft", reason="unsuitable"}', values: 9x40}
     alert_rule_test:
-      - {alertname: QuorateLogletWithoutLeader, eval_time: 2m, exp_alerts: []} # an election
-      - alertname: QuorateLogletWithoutLeader
+      - {alertname: QuorateLogletNotCommitting, eval_time: 2m, exp_alerts: []} # an election
+      - alertname: QuorateLogletNotCommitting
         eval_time: 4m
         exp_alerts:
-          - exp_labels: {severity: page, instance: a, backend: raft}
+          - exp_labels: {severity: page, instance: a}
             exp_annotations:
-              summary: 2 loglets of raft on a have no leader
-              action: Their partitions need a majority. Start the nodes that `quorate cluster health` names.
+              summary: 2 loglets on a commit nothing
+              action: Their partitions take no records. `quorate cluster health` names the nodes or the store.
       - alertname: QuorateTopicsBackendDown
         eval_time: 6m
         exp_alerts:

@@ -41,14 +41,14 @@ On a terminal, rules that pass are left out, unless you add --all.
 
   reachable              a broker answers
   logs-agree             no log is stopped because its replicas differ; otherwise the backend and the index
-  metadata-leader        the metadata log has a leader
+  metadata-leader        the metadata log has a leader, and commits
   metadata-voters        all its voters answer the leader and keep up, and every node that
                          joins as a voter votes; warning: no further voter may fail
   brokers-unfenced       every registered broker is up
   no-offline-partitions  every partition has a leader
   min-isr                every partition has min.insync.replicas, so that acks=all works
   full-isr               every replica is in sync
-  loglet-leaders         every loglet of the consensus topics has a leader, and so a majority
+  loglet-leaders         every loglet of the consensus topics has a leader, and commits
   nodes-working          no node is half broken: its disk and jobs make progress, and its ports
                          answer at addresses of its own; warning: a bad link or plugin for which
                          no node is sidelined, or a broker that closes new connections

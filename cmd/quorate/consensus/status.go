@@ -156,10 +156,8 @@ func pluginState(p admin.PluginStatus) string {
 		return p.State + " (crash loop)"
 	case p.KeepsFailing:
 		return p.State + " (keeps failing)"
-	case causes.IsLoss(p.StoreProblem):
-		return p.State + " (store lost entries)"
 	case p.StoreProblem != "":
-		return p.State + " (store unreachable)"
+		return p.State + " (" + causes.StoreState(p.StoreProblemKind) + ")"
 	}
 	return p.State
 }

@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -61,7 +63,9 @@ func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
 // troubles says what keeps each node's plugin from working, and then what to do. Advice that several nodes share stands once.
 func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 	var advice []string
+	var logs commits.Logs
 	for _, s := range statuses {
+		logs.Add(s.Logs)
 		text, todo := troubleOf(s.Plugin)
 		if text == "" {
 			continue
@@ -72,20 +76,38 @@ func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 		}
 	}
 	hasLeader := slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Replica.Leader != 0 })
-	if len(lines) == 0 && !hasLeader {
-		return []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + causes.LostBackendPage}
+	switch {
+	case len(lines) > 0: // the plugins explain it
+	case logs.Metadata == commits.NoCommits:
+		advice = []string{"what to do: " + causes.NoCommitsAdvice}
+	case !hasLeader || logs.Metadata == commits.NoLeader:
+		lines = []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + causes.LostBackendPage}
+		logs.Metadata = "" // that line says it
 	}
-	return append(lines, advice...)
+	return slices.Concat(lines, failingLogs(logs), advice)
+}
+
+// failingLogs names the logs that commit nothing.
+func failingLogs(logs commits.Logs) (lines []string) {
+	if problem := logs.Metadata.Problem(); problem != "" {
+		lines = append(lines, "the metadata log "+problem)
+	}
+	for _, id := range slices.Sorted(maps.Keys(logs.Loglets)) {
+		if problem := logs.Loglets[id].Problem(); problem != "" {
+			lines = append(lines, fmt.Sprintf("loglet %d %s", id, problem))
+		}
+	}
+	return lines
 }
 
 // troubleOf returns what is wrong with a node's plugin, or nothing.
 func troubleOf(p admin.PluginStatus) (text, advice string) {
 	restarting := p.State == "backoff" || (p.State == "starting" && p.LastExit != "")
 	switch {
-	case causes.IsLoss(p.StoreProblem):
-		return "finds that its store has lost entries: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
+	case p.StoreProblemKind == consensus.StoreLost:
+		return "finds that its store has lost entries: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblemKind)
 	case p.StoreProblem != "":
-		return "cannot use its store: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
+		return "cannot use its store: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblemKind)
 	case p.KeepsFailing:
 		return "has a plugin that keeps failing: " + p.LastExit, causes.PluginAdvice(true)
 	case restarting:

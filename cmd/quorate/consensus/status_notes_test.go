@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -76,11 +78,15 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 		},
 		"a store that is away": {
 			admin.PluginStatus{State: "running", StoreProblem: "refused"},
-			"running (store unreachable)", "cannot use its store: refused", causes.StoreAdvice("refused"),
+			"running (store unreachable)", "cannot use its store: refused", causes.StoreAdvice(""),
 		},
 		"a store that has gone back": {
-			admin.PluginStatus{State: "running", StoreProblem: "it has lost the entries"},
-			"running (store lost entries)", "finds that its store has lost entries: it has lost the entries", causes.LostStoreAdvice,
+			admin.PluginStatus{State: "running", StoreProblem: "it is empty", StoreProblemKind: consensus.StoreLost},
+			"running (store lost entries)", "finds that its store has lost entries: it is empty", causes.LostStoreAdvice,
+		},
+		"a slow store": {
+			admin.PluginStatus{State: "running", StoreProblem: "late", StoreProblemKind: consensus.StoreSlow},
+			"running (store slow)", "cannot use its store: late", causes.StoreAdvice(consensus.StoreSlow),
 		},
 	} {
 		got := troubles([]admin.ConsensusStatus{{Node: 1, Plugin: tt.plugin}, {Node: 2, Plugin: tt.plugin}})
@@ -91,6 +97,15 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 	}
 	if got := troubles([]admin.ConsensusStatus{{Node: 1}}); len(got) != 1 || !strings.Contains(got[0], causes.LostBackendPage) {
 		t.Errorf("without a leader: got %q", got)
+	}
+}
+
+func TestTroublesNameLogsThatCommitNothing(t *testing.T) {
+	leader := admin.ConsensusStatus{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}
+	leader.Logs = commits.Logs{Metadata: commits.NoCommits, Loglets: map[uint64]commits.State{2: commits.NoLeader, 3: commits.Committing}}
+	want := []string{"the metadata log elects leaders, but commits nothing", "loglet 2 has no leader", "what to do: " + causes.NoCommitsAdvice}
+	if got := troubles([]admin.ConsensusStatus{leader}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -69,13 +69,33 @@ groups:
         annotations:
           summary: "the consensus plugin of {{ $labels.instance }} does not stay up"
           action: "`quorate consensus status` shows its last output."
-      - alert: QuorateLogletWithoutLeader
-        expr: quorate_loglet_leaderless_groups > 0
+      - alert: QuorateMetadataNotCommitting
+        # One node that knows no leader may just be cut off. One that reports no_commits is enough, since only the leader may know.
+        expr: >-
+          min by (cluster, namespace, service, job) (sum without (reason) (quorate_failing_logs{log="metadata"})) > 0
+          or max by (cluster, namespace, service, job) (quorate_failing_logs{log="metadata",reason="no_commits"}) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} loglets of {{ $labels.backend }} on {{ $labels.instance }} have no leader"
-          action: Their partitions need a majority. Start the nodes that `quorate cluster health` names.
+          summary: the metadata log commits nothing, so topics and their leaders cannot change
+          action: "`quorate cluster health` names the nodes or the store. Restart no node that still serves."
+      - alert: QuorateLogletNotCommitting
+        expr: sum without (log, reason) (quorate_failing_logs{log="loglet"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} loglets on {{ $labels.instance }} commit nothing"
+          action: Their partitions take no records. `quorate cluster health` names the nodes or the store.
+      - alert: QuorateStoreProblem
+        # The kind may alternate, so the rule leaves it out.
+        expr: >-
+          max without (kind) (quorate_consensus_plugin_store_problem) > 0
+          or max without (kind) (quorate_topics_consensus_plugin_store_problem) > 0
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.backend }} on {{ $labels.instance }} has a problem with its store"
+          action: "`quorate cluster health` gives the store's error and the remedy."
       - alert: QuorateTopicsBackendDown
         # A failure is forgotten before each retry, so the rule looks back.
         expr: >-

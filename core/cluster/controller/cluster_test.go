@@ -27,6 +27,8 @@ type cluster struct {
 	overseer *overseer
 	// exited takes the errors with which brokers end. If it is nil, they fail the test.
 	exited func(error)
+	// proveAfter applies to the brokers that start from now on.
+	proveAfter time.Duration
 
 	mu   sync.Mutex
 	down map[int32]bool // the process is gone: connections are refused
@@ -73,6 +75,7 @@ func (c *cluster) start(id int32) *node {
 	n := &node{c: c, id: id, fake: c.log.Replica(uint64(id))}
 	log := slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
 	cfg := testConfig(id)
+	cfg.ProveAfter = c.proveAfter
 	n.images = metadata.NewLoader(n.fake, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
 	backend := consensus.Client(n.fake)
 	if c.overseer != nil {

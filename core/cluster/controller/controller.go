@@ -34,6 +34,8 @@ type Controller struct {
 	stepDownHistory stepDownHistory
 	// looping lasts for one iteration of the term's loop, and proposing for one proposal.
 	looping, proposing vitals.Step
+	// uncommitted is the last proposal, unless that has been committed.
+	uncommitted atomic.Pointer[proposed]
 }
 
 // New returns a controller. probe may be nil, in which case a broker is not fenced until

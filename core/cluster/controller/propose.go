@@ -42,11 +42,13 @@ func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) 
 	defer t.c.proposing.End()
 	for _, payload := range payloads {
 		t.c.proposing.Begin()
+		t.c.uncommitted.Store(&proposed{t.number, time.Now()})
 		index, err := t.settle(ctx, sequence, t.c.images.Current().Seal(payload), &f.held)
 		if err != nil {
 			f.err = err
 			return f
 		}
+		t.c.uncommitted.Store(nil)
 		f.indexes = append(f.indexes, index)
 		sequence++
 	}

@@ -199,6 +199,14 @@ func TestLost(t *testing.T) {
 	}
 }
 
+func TestABrokerWithoutMetadataIsNotCalledReplaced(t *testing.T) {
+	c := connectivity{own: Report{Broker: 1}, heard: []Report{{Broker: 2, Index: 6, Out: ids(1)}}, lagging: time.Minute}
+	const want = "node 2 has the metadata, but this broker has not been able to read it from its backend"
+	if got := c.lost(DefaultConfig()); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestJobStalls(t *testing.T) {
 	cfg := DefaultConfig()
 	for _, c := range []struct {

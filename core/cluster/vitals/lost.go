@@ -32,11 +32,11 @@ func (c connectivity) lost(cfg Config) string {
 	}
 	for _, r := range c.heard {
 		if stale && r.Index > c.own.Index && slices.Contains(r.Out, self) {
-			return fmt.Sprintf("node %d has newer metadata, in which this broker has been replaced", r.Broker)
+			return c.outdated(fmt.Sprint("node ", r.Broker))
 		}
 	}
 	if stale && c.sidelinedAt > c.own.Index {
-		return "the controller has newer metadata, in which this broker has been replaced"
+		return c.outdated("the controller")
 	}
 	// A stuck append holds its partition's lock, so the partition cannot learn of its new leader.
 	if c.replaced && slices.ContainsFunc(c.own.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Stuck }) {
@@ -66,6 +66,15 @@ func (c connectivity) lost(cfg Config) string {
 		return "this broker reaches neither a controller nor most voters"
 	}
 	return ""
+}
+
+// outdated says that another node has metadata in which this broker is fenced or sidelined. A broker without any metadata has
+// just started, and was fenced when it stopped.
+func (c connectivity) outdated(other string) string {
+	if c.own.Index == 0 {
+		return other + " has the metadata, but this broker has not been able to read it from its backend"
+	}
+	return other + " has newer metadata, in which this broker has been replaced"
 }
 
 // reach returns the fields Cut and Gone of a Verdict.

@@ -56,7 +56,7 @@ func (f First) reportingProgress(spec host.Spec) host.Spec {
 	spec.Retrying = func(reason error) {
 		text := fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)
 		if errors.Is(reason, consensus.ErrStoreUnreachable) {
-			text += "; " + causes.StoreAdvice(reason.Error())
+			text += "; " + causes.StoreAdvice(consensus.StoreProblemKindOf(reason))
 		}
 		f.Progress(text)
 	}

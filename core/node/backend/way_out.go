@@ -20,12 +20,14 @@ func WithWayOut(err error, spec host.Spec, onStore bool) error {
 	if !ok || exit.Code == consensus.ExitLocked || replaceAdvice(err) != "" {
 		return err
 	}
-	explained := *exit
+	explained, kind := *exit, consensus.StoreProblemKindOf(err)
 	switch {
 	case errors.Is(err, consensus.ErrGroupNotFound) && !onStore:
 		explained.Reason += "; this node's metadata log is missing: if a majority of the nodes is alive, " + rejoinAdvice
-	case errors.Is(err, consensus.ErrGroupNotFound), causes.IsLoss(exit.Reason):
+	case errors.Is(err, consensus.ErrGroupNotFound), kind == consensus.StoreLost:
 		explained.Reason += "; the backend has lost the metadata log, so " + causes.LostStoreAdvice
+	case kind == consensus.StoreDamaged:
+		explained.Reason += "; " + causes.StoreAdvice(kind)
 	case errors.Is(err, consensus.ErrStoreUnreachable):
 		explained.Reason += "; if the store will not return with its data, see " + causes.LostBackendPage
 	case spec.Name == host.External:

@@ -3,6 +3,7 @@ package admin
 import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -14,6 +15,8 @@ type Chain interface {
 	Running() []chain.Running
 	// Overview describes the log, given its members. Without members it lists no observers.
 	Overview(members []consensus.Member) switching.Overview
+	// Logs says whether the metadata log and the node's loglets commit.
+	Logs() commits.Logs
 }
 
 const (

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -21,6 +22,8 @@ type ConsensusStatus struct {
 	Peers   []PeerProgress `json:"peers,omitempty"` // as the leader sees them
 	// Error explains why Replica, Config and Peers are unknown. It is empty otherwise.
 	Error string `json:"error,omitempty"`
+	// Logs says whether the metadata log and the node's loglets commit.
+	Logs commits.Logs `json:"logs,omitzero"`
 
 	// Name is the current backend's name in the config file; Backend is what its plugin calls itself.
 	Name string `json:"name,omitempty"`
@@ -54,7 +57,8 @@ type PluginStatus struct {
 	SHA256        string    `json:"sha256,omitempty"`
 	ContractMinor uint32    `json:"contract_minor"`
 	// StoreProblem is the plugin's reason why it cannot use its external store.
-	StoreProblem string `json:"store_problem,omitempty"`
+	StoreProblem     string                     `json:"store_problem,omitempty"`
+	StoreProblemKind consensus.StoreProblemKind `json:"store_problem_kind,omitempty"`
 	// KeepsFailing reports that restarts have not cured the plugin.
 	KeepsFailing bool `json:"keeps_failing,omitempty"`
 }
@@ -131,7 +135,7 @@ func (c *consensusAPI) status(ctx context.Context) ConsensusStatus {
 	if c.chain != nil {
 		o := c.chain.Overview(members.Members)
 		s.Name, s.Generation, s.Observers, s.Switch = o.Backend, o.Generation, o.Observers, o.Switch
-		s.RefusedReloads = o.RefusedReloads
+		s.RefusedReloads, s.Logs = o.RefusedReloads, c.chain.Logs()
 		s.Backends = backends(c.chain.Running())
 	}
 	return s
@@ -161,7 +165,8 @@ func pluginStatus(d consensus.Description, h consensus.Health) PluginStatus {
 		Name: d.Backend, State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
 		LastLines: h.LastLines, CommitP50: millis(h.CommitP50), CommitP99: millis(h.CommitP99),
 		HopP50: millis(h.HopP50), HopP99: millis(h.HopP99), LoopAge: millis(h.LoopAge), SyncAge: millis(h.SyncAge), SHA256: h.SHA256,
-		Capabilities: []string{}, ContractMinor: d.ContractMinor, StoreProblem: h.StoreProblem, KeepsFailing: h.KeepsFailing(),
+		Capabilities: []string{}, ContractMinor: d.ContractMinor, KeepsFailing: h.KeepsFailing(),
+		StoreProblem: h.StoreProblem, StoreProblemKind: h.StoreProblemKind,
 	}
 	for _, capability := range d.Capabilities {
 		p.Capabilities = append(p.Capabilities, capability.String())

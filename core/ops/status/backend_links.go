@@ -115,7 +115,8 @@ func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
 	health := p.client.Health()
 	out := causes.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
 	out.Plugin = p.client.Describe().Backend
-	out.StoreProblem, out.KeepsFailing = health.StoreProblem, health.KeepsFailing()
+	out.StoreProblem, out.StoreProblemKind = health.StoreProblem, health.StoreProblemKind
+	out.KeepsFailing = health.KeepsFailing()
 	if !out.Runs() || p.client.Describe().OnStore() { // the clients of a store have no peer port
 		return out
 	}

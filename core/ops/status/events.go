@@ -31,7 +31,7 @@ type pluginUse struct {
 	topics     bool
 }
 
-// WatchEvents records elections, switches and restarts of plugins until ctx ends.
+// WatchEvents records elections, switches and restarts of plugins until ctx ends. It also samples whether the metadata log commits.
 func (n *Node) WatchEvents(ctx context.Context) error {
 	w := &eventWatcher{broker: n.Broker, events: &n.events}
 	tick := time.NewTicker(eventsInterval)
@@ -43,6 +43,7 @@ func (n *Node) WatchEvents(ctx context.Context) error {
 		if after := n.Log.Running(); len(running) > 0 && len(after) > 0 && after[0].Number == running[0].Number {
 			w.seeLeader(now, running[0].Generation, lead, n.Members().Members)
 		}
+		n.Log.Commits.observeMetadata()
 		w.seePlugins(now, running, n.Topics.Backends())
 		if n.CaughtUp() { // earlier images are the past
 			w.seeLoglets(now, n.Log.Image())

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -15,7 +16,11 @@ type Log struct {
 	Chain      *chain.Log // nil if the backend cannot be switched
 	Image      func() *metadata.Image
 	Controller *controller.Controller
+	Commits    *Commits
 }
+
+// Logs implements admin.Chain.
+func (v Log) Logs() commits.Logs { return v.Commits.Logs() }
 
 // Observer implements admin.Chain.
 func (v Log) Observer() bool {

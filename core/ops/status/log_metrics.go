@@ -8,7 +8,7 @@ import (
 
 // Register exports the metrics of the running backends, and the state of a switch.
 func (v Log) Register(reg prometheus.Registerer) {
-	reg.MustRegister(consensusMetrics{v.Running})
+	reg.MustRegister(consensusMetrics{v.Running}, FailingLogs(v.Logs))
 	gauge := func(name, help string, value func(switching.Overview) float64) {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			return value(v.Overview(nil))

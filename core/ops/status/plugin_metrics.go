@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -91,6 +92,7 @@ func (s *series) collect(h consensus.Health, own []consensus.Metric) {
 	}
 	s.add(consensus.Metric{Name: "plugin_up", Value: up})
 	s.add(consensus.Metric{Name: "plugin_crash_loop", Value: loop})
+	s.addStoreProblem(h)
 	s.add(consensus.Metric{Name: "plugin_restarts_total", Counter: true, Value: float64(h.Restarts)})
 	s.addSummary(summary{
 		name: "commit_seconds", quantiles: map[float64]float64{0.5: h.CommitP50.Seconds(), 0.99: h.CommitP99.Seconds()},
@@ -107,6 +109,20 @@ func (s *series) collect(h consensus.Health, own []consensus.Metric) {
 		s.addSummary(*summaries[id])
 	}
 	for _, m := range others {
+		s.add(m)
+	}
+}
+
+// addStoreProblem emits one series for each kind, of which at most one is 1.
+func (s *series) addStoreProblem(h consensus.Health) {
+	const other = "other"
+	for _, kind := range []consensus.StoreProblemKind{
+		consensus.StoreUnreachable, consensus.StoreSlow, consensus.StoreRefusing, consensus.StoreDamaged, consensus.StoreLost, other,
+	} {
+		m := consensus.Metric{Name: "plugin_store_problem", Labels: map[string]string{"kind": string(kind)}}
+		if h.StoreProblem != "" && cmp.Or(h.StoreProblemKind, other) == kind {
+			m.Value = 1
+		}
 		s.add(m)
 	}
 }

@@ -45,6 +45,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
 		Uptime:        time.Since(v.Started),
+		Logs:          v.Backends.Log.Logs(),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}
 	if v.FileEdits != nil {

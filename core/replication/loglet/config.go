@@ -35,6 +35,9 @@ type Config struct {
 	MaxLagBytes int64
 	// ReportInterval is the time between a member's reports to its leader. Default 500 ms.
 	ReportInterval time.Duration
+	// ProveAfter is how long a term may go without a proposal before the leader makes an empty one, which shows operators
+	// whether the loglet commits. 0 disables that.
+	ProveAfter time.Duration
 
 	// EntryBytes limits the size of a proposal. Default 1 MiB.
 	EntryBytes int

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 // member is this broker's part in one loglet. The goroutine in run applies the log, and decides everything else
@@ -51,6 +52,7 @@ type member struct {
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
+	tracker commits.Tracker
 	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label

@@ -103,6 +103,23 @@ func (p *Pipeline) propose(ops ...op) {
 	p.send(true)
 }
 
+// prove proposes an empty entry, unless the term has had a proposal.
+func (p *Pipeline) prove() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sequence == 0 && !p.closed {
+		p.draftFor(op{})
+		p.send(true)
+	}
+}
+
+// proposing reports whether anything waits to be applied.
+func (p *Pipeline) proposing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.drafts) > 0
+}
+
 // flush sends what Append has deferred.
 func (p *Pipeline) flush() {
 	if p.deferred.Load() && p.deferred.Swap(false) {
@@ -115,7 +132,15 @@ func (p *Pipeline) add(o op) {
 	if p.closed {
 		return // the next term cuts what was appended
 	}
-	var d *draft
+	d := p.draftFor(o)
+	d.add(o)
+	d.closed = o.kind == opCheckpoint
+	p.bytes += opHeader + len(o.data)
+	p.measure()
+}
+
+// draftFor returns a draft that has room for an operation. The caller holds mu.
+func (p *Pipeline) draftFor(o op) (d *draft) {
 	if len(p.drafts) == 0 {
 		p.waiting = time.Now()
 	} else {
@@ -134,10 +159,7 @@ func (p *Pipeline) add(o op) {
 		}
 		p.drafts, p.bytes = append(p.drafts, d), p.bytes+len(d.data)
 	}
-	d.add(o)
-	d.closed = o.kind == opCheckpoint
-	p.bytes += opHeader + len(o.data)
-	p.measure()
+	return d
 }
 
 // send hands drafts to the backend, within the window. The last one goes only if open is set and it has its turn,

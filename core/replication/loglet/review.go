@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 // maxHandOvers is how often a leader tries to hand over to the preferred leader before it stays.
@@ -78,8 +79,21 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	status := Status{
 		ID: m.id, Backend: m.loglet.Backend, Leader: m.view.Leader, Terms: m.machine.terms, Partitions: len(m.machine.slots),
 		Applied: m.machine.index, AppliedBytes: m.machine.bytes, RetainedBytes: m.machine.bytes - backlog.saved.bytes, Broken: progress.Broken,
+		State: m.tracker.Observe(func() commits.Sample { return m.sample(lead) }),
 	}
 	m.status.Store(&status)
+}
+
+// sample shows a leader only if the partitions can use one, or if the first entry of its term is still to come.
+func (m *member) sample(lead consensus.Leadership) commits.Sample {
+	s := commits.Sample{
+		Applied: m.machine.gate, Lead: lead, Proposing: m.term != nil && m.term.pipeline.proposing(), Outdated: m.machine.terms < m.loglet.Terms,
+	}
+	unusable := m.view.Leader == metadata.NoLeader && lead.Term <= m.machine.gate.Term
+	if unusable || m.broken != nil {
+		s.Lead = consensus.Leadership{}
+	}
+	return s
 }
 
 func (m *member) progress(synced uint64) Progress {

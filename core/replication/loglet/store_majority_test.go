@@ -81,3 +81,16 @@ func TestLeaderOnAStoreRepeatsNoEpoch(t *testing.T) {
 		equal(b, "takes appends in the next", b.view(1).Pipeline != nil, true)
 	})
 }
+
+// A backend asks for a snapshot when its store has lost values.
+func TestAnIdleLogletOnAStoreSavesARequestedSnapshot(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.startUnder(1)
+		b.pass(2 * b.cfg.CheckpointInterval)
+		b.want("snapshots")
+		b.replica().WantSnapshot(1)
+		b.pass(2 * b.cfg.CheckpointInterval)
+		b.want("snapshots", "2")
+	})
+}

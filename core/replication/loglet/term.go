@@ -14,6 +14,7 @@ import (
 type term struct {
 	pipeline *Pipeline
 	stop     func() // ends the pipeline's goroutine, and waits for it
+	began    time.Time
 	// excused is when the term began, or a member's reports were last blocked. Lag counts only from then.
 	excused time.Time
 	// stays is until when it does not hand back to a preferred leader that has just lost the loglet. That broker may be
@@ -23,12 +24,13 @@ type term struct {
 
 	proposed     position             // where the log was when the last checkpoint was proposed
 	checkpointAt time.Time            // when that was, or since when the log has been idle
+	requested    uint64               // the index of the backend's last request for a snapshot
 	sealing      map[uint32]time.Time // leaving slots, and when their seals were proposed or found
 }
 
 func (m *member) beginTerm(ctx context.Context) {
 	now := time.Now()
-	t := &term{pipeline: newPipeline(m.backend, m.id, m.machine.gate, &m.cfg), excused: now, checkpointAt: now, sealing: map[uint32]time.Time{}}
+	t := &term{pipeline: newPipeline(m.backend, m.id, m.machine.gate, &m.cfg), began: now, excused: now, checkpointAt: now, sealing: map[uint32]time.Time{}}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -67,11 +69,29 @@ func (m *member) lead(lead consensus.Leadership, review bool, now time.Time) {
 			t.pipeline.setPace(m.pace())
 		}
 		sealed := review && t.seal(m.machine, now)
-		t.checkpoint(m.machine, &m.cfg, sealed, now)
+		requested := review && m.takeSnapshotRequest()
+		t.checkpoint(m.machine, &m.cfg, sealed || requested, now)
+		if review && m.cfg.ProveAfter > 0 && now.Sub(t.began) >= m.cfg.ProveAfter {
+			t.pipeline.prove()
+		}
 	}
 	if review {
 		m.review(lead, now)
 	}
+}
+
+// takeSnapshotRequest reports whether a backend on a store has newly asked for a snapshot that no checkpoint provides. It does
+// so to replace values that its store has lost, and an idle loglet would never make that checkpoint by itself.
+func (m *member) takeSnapshotRequest() bool {
+	if !m.machine.onStore {
+		return false
+	}
+	wanted, _ := m.backend.SnapshotWanted(m.id)
+	if wanted <= max(m.term.requested, m.machine.checked.index) {
+		return false
+	}
+	m.term.requested = wanted
+	return true
 }
 
 // pace returns that of the farthest member that a commit needs.
@@ -109,10 +129,10 @@ func (t *term) seal(m *machine, now time.Time) (fresh bool) {
 }
 
 // checkpoint proposes a checkpoint if one is due. Seals and deletions need one at once, because requests wait for it.
-func (t *term) checkpoint(m *machine, cfg *Config, sealed bool, now time.Time) {
+func (t *term) checkpoint(m *machine, cfg *Config, urgent bool, now time.Time) {
 	unchecked := m.bytes - m.checked.bytes
 	switch {
-	case sealed:
+	case urgent:
 	case unchecked == 0 || t.proposed.index > 0 && m.checked.index <= t.proposed.index: // idle, or the last one is on its way
 		t.checkpointAt = now
 		return

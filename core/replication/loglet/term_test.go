@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 // Invariant 2.
@@ -108,5 +109,22 @@ func TestCheckpointAfterASealIsAwaitedToo(t *testing.T) {
 		mustApply(t, m, entry(2, 1, 2, op{kind: opSeal, slot: 1}))
 		leading.checkpoint(m, p.cfg, false, time.Now())
 		backend.wantSequences(t, 1)
+	})
+}
+
+func TestAnIdleTermShowsWhetherItCommits(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		b.cfg.ProveAfter = commits.ProveAfter
+		b.fail("propose", consensus.ErrOverloaded)
+		b.startUnder(1)
+		equal(b, "at first", b.set.Status()[0].State, commits.Committing)
+		b.fence(2, 3) // so that it has no successor
+		b.pass(8 * time.Second)
+		equal(b, "while proposals fail", b.set.Status()[0].State, commits.NoCommits)
+		b.fail("propose", nil)
+		b.pass(2 * interval)
+		equal(b, "afterwards", b.set.Status()[0].State, commits.Committing)
+		equal(b, "entries", b.lastIndex(), 2)
+		equal(b, "broken", b.set.Status()[0].Broken, "")
 	})
 }

@@ -237,6 +237,10 @@ func (f *fakeBackend) LeaderFor(consensus.GroupID) (lead consensus.Leadership, c
 	return lead, changed
 }
 
+func (f *fakeBackend) SnapshotWanted(consensus.GroupID) (uint64, <-chan struct{}) {
+	return f.Client.SnapshotWanted(consensus.Metadata)
+}
+
 func (f *fakeBackend) Status(ctx context.Context, _ consensus.GroupID) (consensus.Status, error) {
 	return f.Client.Status(ctx, consensus.Metadata)
 }

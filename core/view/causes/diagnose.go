@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 // Kind is a kind of fault.
@@ -86,6 +89,14 @@ func (e Evidence) Leader() (broker int32, ok bool) {
 	return best.Broker, ok
 }
 
+// Logs says whether the cluster's logs commit.
+func (e Evidence) Logs() (all commits.Logs) {
+	for _, v := range e.Views {
+		all.Add(v.Logs)
+	}
+	return all
+}
+
 // Runs reports whether a broker has answered, or another has just exchanged a call with it.
 func (e Evidence) Runs(broker int32) bool {
 	if _, answered := e.Views[broker]; answered {
@@ -152,7 +163,7 @@ func (d *diagnosis) findDisks() {
 // findStores reports each node once, although its plugins for metadata and topics usually share a store.
 func (d *diagnosis) findStores() {
 	for _, v := range d.sorted() {
-		at := slices.IndexFunc(v.Backends, func(b Backend) bool { return IsLoss(b.StoreProblem) })
+		at := slices.IndexFunc(v.Backends, func(b Backend) bool { return b.StoreProblemKind == consensus.StoreLost })
 		if at < 0 {
 			at = slices.IndexFunc(v.Backends, func(b Backend) bool { return b.StoreProblem != "" })
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/consensus"
 )
 
 // cluster is evidence under construction, of nodes whose links all work.
@@ -177,7 +179,9 @@ func TestAnUnreachableStoreIsOneCauseForEachNode(t *testing.T) {
 }
 
 func TestOnlyPassingFaultsOfAPluginAdviseWaiting(t *testing.T) {
-	const wentBack = "the database has lost the entries of c/0 from 9 on, as after a failover to an asynchronous standby"
+	store := func(kind consensus.StoreProblemKind, words string) func(*Backend) {
+		return func(b *Backend) { b.StoreProblem, b.StoreProblemKind = words, kind }
+	}
 	for name, tt := range map[string]struct {
 		change       func(b *Backend)
 		text, advice string
@@ -187,8 +191,11 @@ func TestOnlyPassingFaultsOfAPluginAdviseWaiting(t *testing.T) {
 		"failing":               {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", LeaveAdvice},
 		"between two crashes":   {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", LeaveAdvice},
 		"a store that is away":  {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", AwayStoreAdvice},
-		"a store that is older": {func(b *Backend) { b.StoreProblem = wentBack }, "has lost entries", LostStoreAdvice},
-		"a store without a log": {func(b *Backend) { b.StoreProblem = "the database no longer has the log c/0" }, "has lost entries", LostStoreAdvice},
+		"a loss in other words": {store(consensus.StoreLost, "it no longer has the (hidden)"), "has lost entries", LostStoreAdvice},
+		"the words of a loss":   {store(consensus.StoreUnreachable, "the proxy no longer has the login"), "cannot use its store", AwayStoreAdvice},
+		"a slow store":          {store(consensus.StoreSlow, "late"), "cannot use its store", "election_timeout"},
+		"a store that refuses":  {store(consensus.StoreRefusing, "full"), "cannot use its store", "objects to"},
+		"a damaged store":       {store(consensus.StoreDamaged, "missing"), "cannot use its store", "restart no node"},
 	} {
 		c := newCluster(3)
 		tt.change(&c.Views[2].Backends[0])

@@ -1,10 +1,10 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -18,24 +18,35 @@ const (
 	LeaveAdvice = "if the plugin cannot be repaired, leave it as in " + LostBackendPage
 	// AwayStoreAdvice is for a store that does not answer.
 	AwayStoreAdvice = "the node continues when the store returns with its data; if it never will, see " + LostBackendPage
+	// NoCommitsAdvice is for a log that has leaders and commits nothing, if no other fault explains that.
+	NoCommitsAdvice = "check the leaders' disks and their plugins' output in the nodes' logs; " + LeaveAdvice
 	// LostStoreAdvice is for a store that answers, but lacks what it had committed.
 	LostStoreAdvice = "waiting or restarting will not help: unless the backend was only pointed at the wrong store, " + RestoreAdvice
 )
 
-// lossMarks are the words with which a plugin says that its store has lost entries (rule E3).
-var lossMarks = []string{"has lost the entries", "no longer has the log"}
-
-// IsLoss reports whether a plugin's problem with its store is a loss of entries, as opposed to an outage.
-func IsLoss(storeProblem string) bool {
-	return slices.ContainsFunc(lossMarks, func(mark string) bool { return strings.Contains(storeProblem, mark) })
+// StoreAdvice says what to do about a plugin's problem with its store.
+func StoreAdvice(kind consensus.StoreProblemKind) string {
+	switch kind {
+	case consensus.StoreLost:
+		return LostStoreAdvice
+	case consensus.StoreDamaged:
+		return "check that nothing expires or changes the store's values, and restart no node: the running ones replace missing values " +
+			"with a snapshot; if this lasts for minutes, " + RestoreAdvice
+	case consensus.StoreSlow:
+		return "find out why the store's writes are slow, or raise consensus/timing/election_timeout well above their duration"
+	case consensus.StoreRefusing:
+		return "correct what the store objects to, such as a full disk or a limit on the size of values; the node then continues"
+	default:
+		return "check that the store runs and can be reached; " + AwayStoreAdvice
+	}
 }
 
-// StoreAdvice says what to do about a plugin's problem with its store.
-func StoreAdvice(storeProblem string) string {
-	if IsLoss(storeProblem) {
-		return LostStoreAdvice
+// StoreState names a plugin's problem with its store, for a table.
+func StoreState(kind consensus.StoreProblemKind) string {
+	if kind == consensus.StoreLost {
+		return "store lost entries"
 	}
-	return "check that the store runs and can be reached; " + AwayStoreAdvice
+	return "store " + string(cmp.Or(kind, consensus.StoreUnreachable))
 }
 
 // PluginAdvice says what to do about a plugin that does not run.
@@ -67,8 +78,8 @@ func pluginCause(node int32, b Backend) Cause {
 }
 
 func storeCause(node int32, b Backend) Cause {
-	c := Cause{Kind: Store, Node: node, Port: b.Port, Backend: b.Name, Advice: StoreAdvice(b.StoreProblem)}
-	if IsLoss(b.StoreProblem) {
+	c := Cause{Kind: Store, Node: node, Port: b.Port, Backend: b.Name, Advice: StoreAdvice(b.StoreProblemKind)}
+	if b.StoreProblemKind == consensus.StoreLost {
 		c.Text = fmt.Sprintf("the store of the plugin for %s on %s has lost entries, as seen on node %d: %s", b.Port, phrase.Backend(b.Name, b.Plugin), node, b.StoreProblem)
 	} else {
 		c.Text = fmt.Sprintf("the plugin for %s on %s cannot use its store on node %d: %s", b.Port, phrase.Backend(b.Name, b.Plugin), node, b.StoreProblem)

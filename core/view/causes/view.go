@@ -6,6 +6,8 @@ package causes
 import (
 	"time"
 
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -25,6 +27,8 @@ type View struct {
 	Shared []Shared `json:"shared_addresses,omitempty"`
 	// Leads reports that its replica leads the metadata log.
 	Leads bool `json:"leads,omitempty"`
+	// Logs says whether its logs commit.
+	Logs commits.Logs `json:"logs,omitzero"`
 	// HeartbeatAges holds the time since each broker's last heartbeat, and is empty unless this one is the controller.
 	// It is never nil, because the previous release takes that for a controller that cannot tell.
 	HeartbeatAges map[int32]time.Duration `json:"heartbeat_ages_ns,omitzero"`
@@ -149,7 +153,8 @@ type Backend struct {
 	// Syncing reports that it has been waiting for its disk for a while, which explains silence.
 	Syncing bool `json:"syncing,omitempty"`
 	// StoreProblem is its reason why it cannot use its external store.
-	StoreProblem string `json:"store_problem,omitempty"`
+	StoreProblem     string                     `json:"store_problem,omitempty"`
+	StoreProblemKind consensus.StoreProblemKind `json:"store_problem_kind,omitempty"`
 	// Leaderless reports that it knows no leader for one of its groups.
 	Leaderless bool `json:"leaderless,omitempty"`
 	// Links holds only those that do not work.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
@@ -48,6 +49,8 @@ type Report struct {
 	Causes []causes.Cause `json:"causes,omitempty"`
 	// Running lists the brokers that are fenced although they run.
 	Running []int32 `json:"fenced_but_running,omitempty"`
+	// Logs says whether the metadata log and the loglets commit.
+	Logs commits.Logs `json:"logs,omitzero"`
 	// Log is nil if no broker has reported it.
 	Log *switching.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
@@ -157,7 +160,7 @@ var rules = []struct {
 // Judge applies every rule.
 func Judge(f Facts) Report {
 	report := Report{Healthy: true, Log: f.Log, Loglets: f.Replication.Loglets, Storage: f.Storage, Findings: []Finding{{Rule: "reachable", State: OK}}}
-	report.Causes = causes.Diagnose(f.Evidence)
+	report.Causes, report.Logs = causes.Diagnose(f.Evidence), f.Evidence.Logs()
 	for _, b := range f.Brokers {
 		if b.IsFenced && f.Evidence.Runs(b.NodeID) {
 			report.Running = append(report.Running, b.NodeID)
@@ -190,11 +193,13 @@ func Judge(f Facts) Report {
 }
 
 func metadataLeader(f Facts) []string {
-	switch {
+	switch state := f.Evidence.Logs().Metadata; {
+	case state == commits.NoCommits:
+		return []string{"the metadata log " + state.Problem()}
 	case f.QuorumError != nil:
 		return []string{"the leader of the metadata log is not known: " + f.QuorumError.Error()}
-	case f.Quorum.LeaderID < 0:
-		return []string{"the metadata log has no leader"}
+	case f.Quorum.LeaderID < 0, state == commits.NoLeader && f.Evidence.Views[f.Quorum.LeaderID].Logs.Metadata == state:
+		return []string{"the metadata log " + commits.NoLeader.Problem()}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
@@ -36,8 +37,12 @@ func carrying(r replication.Report) []replication.Loglet {
 }
 
 func logletLeaders(f Facts) (problems []string) {
+	states := f.Evidence.Logs().Loglets
 	for _, l := range carrying(f.Replication) {
-		if l.Leader < 0 {
+		switch state := states[l.ID]; {
+		case state == commits.NoCommits:
+			problems = append(problems, fmt.Sprintf("loglet %d of %s %s", l.ID, l.Name(), state.Problem()))
+		case l.Leader < 0, state == commits.NoLeader && f.Evidence.Views[l.Leader].Logs.Loglets[l.ID] == state:
 			problems = append(problems, fmt.Sprintf("loglet %d of %s has no leader; it needs %d of brokers %s", l.ID, l.Name(), len(l.Members)/2+1, ids(l.Brokers())))
 		}
 	}

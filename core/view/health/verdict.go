@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -48,6 +49,8 @@ func (r Report) Verdict() string {
 		return "The cluster's health is not known: it could not be asked."
 	case slices.Equal(failed, []string{NodesRule}) && len(r.Causes) == 1 && r.Causes[0].Kind == causes.Address:
 		return "The cluster is not healthy: several brokers have the same address."
+	case r.Logs.Metadata == commits.NoCommits && !slices.Contains(failed, "logs-agree"):
+		return "The cluster is not healthy: the metadata log commits nothing."
 	case len(failed) > 0:
 		return "The cluster is not healthy: " + gravest(failed) + "."
 	case !r.Healthy:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -107,5 +108,16 @@ func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 	rows := describeLoglets(all, replication.Report{Loglets: []replication.Loglet{stale}})
 	if want := "[{1 {in sync } } {2 {leader ok} } {3 {out of sync warn} 2 KiB}]"; len(rows) != 1 || rows[0].Term != 2 || fmt.Sprint(rows[0].Replicas) != want {
 		t.Errorf("got %+v, want one with %s", rows, want)
+	}
+}
+
+func TestALogThatCommitsNothingIsAProblem(t *testing.T) {
+	all := healthy()
+	all[0].Value.Log.Logs = commits.Logs{Metadata: commits.NoCommits, Loglets: map[uint64]commits.State{2: commits.NoCommits}}
+	if got := describeLog(all, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
+		t.Errorf("the metadata log: got %+v", got)
+	}
+	if got := describeLoglets(all, replication.Report{Loglets: []replication.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
+		t.Errorf("the loglet: got %+v", got)
 	}
 }

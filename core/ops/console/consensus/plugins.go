@@ -51,10 +51,8 @@ func pluginBadge(p admin.PluginStatus) badge {
 		return badge{"crash loop", "bad"}
 	case p.KeepsFailing:
 		return badge{"keeps failing", "bad"}
-	case causes.IsLoss(p.StoreProblem):
-		return badge{"store lost entries", "bad"}
 	case p.StoreProblem != "":
-		return badge{"store unreachable", "bad"}
+		return badge{causes.StoreState(p.StoreProblemKind), "bad"}
 	case p.State == "running":
 		return badge{p.State, "ok"}
 	case p.State == "starting" || p.State == "slow":

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/storage"
@@ -94,7 +95,7 @@ func titles() map[string]string {
 		"no-offline-partitions": "Partitions are offline",
 		"min-isr":               "Partitions refuse acks=all",
 		"full-isr":              "Replicas are out of sync",
-		"loglet-leaders":        "Consensus topics have no leader",
+		"loglet-leaders":        "Consensus topics commit nothing",
 		health.NodesRule:        "Nodes are half broken",
 		"metadata-learners":     "Metadata replicas do not vote",
 		"preferred-leaders":     "Leaders are not the preferred ones",
@@ -178,6 +179,8 @@ func inWords(report health.Report, whole bool) verdict {
 	switch {
 	case isCutOff(report):
 		v.Tone, v.Title, v.Text = "bad", "This node is cut off", "The rest of the cluster may be working. The figures below may be out of date; open the console of another node."
+	case failed["metadata-leader"] && report.Logs.Metadata == commits.NoCommits:
+		v.Tone, v.Title, v.Text = "bad", "The metadata log commits nothing", "It elects leaders, but topics and their leaders cannot change. The figures below may be out of date."
 	case failed["metadata-leader"]:
 		v.Tone, v.Title, v.Text = "bad", "The cluster has no leader", "No leader can be elected for a partition until a majority of the voters is back. The figures below may be out of date."
 	case failed[health.SpaceRule] && !failed["no-offline-partitions"]:
@@ -205,7 +208,7 @@ func isCutOff(report health.Report) bool {
 func (v verdict) stateOf(b view.Broker) (tone, text string) {
 	words := map[causes.Kind]string{
 		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
-		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store unreachable",
+		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store fails",
 	}
 	for _, c := range v.report.Causes {
 		if c.Node == b.ID && words[c.Kind] != "" {

@@ -1,0 +1,67 @@
+package status
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/commits"
+)
+
+// Commits says whether this node's logs commit. No method blocks.
+type Commits struct {
+	Client consensus.Client
+	Image  func() *metadata.Image
+	// Proposing is that of the controller.
+	Proposing func(term uint64) bool
+	// Lost reports that the node has lost the cluster, which may have another leader by now.
+	Lost   func() bool
+	Topics Topics
+
+	metadata commits.Tracker
+}
+
+func (c *Commits) observeMetadata() commits.State {
+	return c.metadata.Observe(func() commits.Sample {
+		lead, _ := c.Client.LeaderFor(consensus.Metadata)
+		return commits.Sample{Applied: c.Image().Gate, Lead: lead, Proposing: c.Proposing(lead.Term), Outdated: c.Lost()}
+	})
+}
+
+// Logs returns the state of each log.
+func (c *Commits) Logs() commits.Logs {
+	logs := commits.Logs{Metadata: c.observeMetadata(), Loglets: map[uint64]commits.State{}}
+	for id, s := range c.Topics.members() {
+		if s.Partitions > 0 {
+			logs.Loglets[uint64(id)] = s.State
+		}
+	}
+	return logs
+}
+
+var failingLogs = prometheus.NewDesc("quorate_failing_logs",
+	"Consensus logs that commit nothing, as this node sees them.", []string{"log", "reason"}, nil)
+
+// FailingLogs exports the states that it returns.
+type FailingLogs func() commits.Logs
+
+// Describe implements prometheus.Collector.
+func (FailingLogs) Describe(out chan<- *prometheus.Desc) { out <- failingLogs }
+
+// Collect implements prometheus.Collector.
+func (f FailingLogs) Collect(out chan<- prometheus.Metric) {
+	logs := f()
+	for _, reason := range []commits.State{commits.NoLeader, commits.NoCommits} {
+		failing := 0.0
+		if logs.Metadata == reason {
+			failing = 1
+		}
+		out <- prometheus.MustNewConstMetric(failingLogs, prometheus.GaugeValue, failing, "metadata", string(reason))
+		out <- prometheus.MustNewConstMetric(failingLogs, prometheus.GaugeValue, float64(len(logs.LogletsIn(reason))), "loglet", string(reason))
+	}
+}
+
+// Starting stands in for FailingLogs until a node has a broker. If all nodes restart while their store is down, none gets that far.
+func Starting() FailingLogs {
+	return func() commits.Logs { return commits.Logs{Metadata: commits.NoLeader} }
+}
