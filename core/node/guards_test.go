@@ -13,14 +13,14 @@ func TestSecurityIsNotLostByAccident(t *testing.T) {
 	type change = func(*configs.Config)
 	setting := func(name, value string) change { return func(c *configs.Config) { c.Kafka[name] = value } }
 	var (
-		passwords    change = func(c *configs.Config) { c.Listeners[0].SASL = []string{"PLAIN"} }
-		certificates change = func(c *configs.Config) {
+		passwords    = func(c *configs.Config) { c.Listeners[0].SASL = []string{"PLAIN"} }
+		certificates = func(c *configs.Config) {
 			c.Listeners[0].TLS = configs.ListenerTLS{Cert: "c", Key: "k", ClientAuth: "require"}
 		}
-		second  change = func(c *configs.Config) { c.Listeners = append(c.Listeners, configs.Listener{}) }
-		peerTLS change = func(c *configs.Config) { c.Cluster.TLS = configs.PeerTLS{CA: "a", Cert: "c", Key: "k"} }
-		peers   change = func(c *configs.Config) { c.Cluster.Join = true }
-		acls           = setting("authorizer.enable", "true")
+		second  = func(c *configs.Config) { c.Listeners = append(c.Listeners, configs.Listener{}) }
+		peerTLS = func(c *configs.Config) { c.Cluster.TLS = configs.PeerTLS{CA: "a", Cert: "c", Key: "k"} }
+		peers   = func(c *configs.Config) { c.Cluster.Join = true }
+		acls    = setting("authorizer.enable", "true")
 	)
 	start := func(changes []change) *Node {
 		n := &Node{cfg: configs.Default(), log: slog.New(slog.DiscardHandler)}
