@@ -18,7 +18,7 @@ const (
 // NeedsPeerTLS reports whether ports between nodes without TLS would be a way around the node's logins or ACLs, which the
 // operator has not accepted.
 func (c *Config) NeedsPeerTLS() bool {
-	restricted := c.HasLogins() || c.authorizes() && !c.anonymousIsSuper()
+	restricted := c.HasLogins() || c.authorizes()
 	return restricted && !c.Cluster.InsecurePeers
 }
 
@@ -67,7 +67,9 @@ func (l *loader) checkPeerPorts(c *Config) {
 	if c.Single() || c.Cluster.TLS.Enabled() || l.tainted("cluster/tls") || !loopback(c.Cluster.Bind) {
 		return
 	}
-	if c.NeedsPeerTLS() {
+	// Such a file lets every local program do everything by name.
+	isOpenAnyway := c.authorizes() && c.anonymousIsSuper() && c.AdmitsAnonymous()
+	if c.NeedsPeerTLS() && !isOpenAnyway {
 		l.wrong("cluster/bind", openPeerPorts)
 	}
 }

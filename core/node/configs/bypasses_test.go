@@ -75,6 +75,8 @@ func TestBypassesAreRefused(t *testing.T) {
 		{"TLS only for backends", scram + acls + "cluster: {" + peers + "}\nconsensus: {peer: {tls: {" + pair + ", ca: nodes.pem}}}", "cluster/bind"},
 		{"open ports, by name", scram + acls + "cluster: {insecure_peers: true, " + peers + "}", ""},
 		{"ACLs that restrict no client", "kafka: {authorizer.enable: true, super.users: User:ANONYMOUS}\ncluster: {" + peers + "}", ""},
+		{"logins beside an anonymous super user", beside("") + "kafka: {authorizer.enable: true, super.users: User:ANONYMOUS}\ncluster: {" + peers + "}", ""},
+		{"such a user without a listener", scram + "kafka: {authorizer.enable: true, super.users: User:ANONYMOUS}\ncluster: {" + peers + "}", "cluster/bind"},
 		{"TLS between nodes", scram + acls + cluster("nodes.pem"), ""},
 
 		{"one authority", mutual("nodes.pem") + acls + cluster("nodes.pem"), "listeners/0/tls/ca"},
