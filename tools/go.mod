@@ -1,6 +1,6 @@
 module github.com/quorate/quorate/tools
 
-go 1.26.7
+go 1.27.0
 
 tool (
 	github.com/bufbuild/buf/cmd/buf

@@ -1,7 +1,7 @@
 # The image of `make image`, for those who have Docker but not Go. At the repository's root:
 #
 #   docker build -t quorate -f configs/container/Dockerfile .
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 
 FROM --platform=$BUILDPLATFORM $GO_IMAGE AS build
 ARG TARGETARCH

@@ -64,7 +64,7 @@ func TestPytestFixture(t *testing.T) {
 	venv := t.TempDir()
 	python := filepath.Join(venv, "bin", "python")
 	install(t, "python3", "-m", "venv", venv)
-	install(t, python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka==2.16.1", "pytest==9.2.0")
+	install(t, python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka==2.16.2", "pytest==9.2.0")
 	runFixture(t, "1 passed", python, "-m", "pytest", "-W", "error", dir)
 }
 

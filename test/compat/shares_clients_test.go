@@ -50,7 +50,7 @@ func pythonShares(t *testing.T) shareProgram {
 	dir, script := t.TempDir(), filepath.Join("testdata", "clients", "shares.py")
 	python := filepath.Join(dir, "bin", "python")
 	install(t, "python3", "-m", "venv", dir)
-	install(t, python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka==2.16.1")
+	install(t, python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka==2.16.2")
 	return shareProgram{python, script}
 }
 

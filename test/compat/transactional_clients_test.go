@@ -62,7 +62,7 @@ func TestTransactionalClients(t *testing.T) {
 		dir := t.TempDir()
 		python := filepath.Join(dir, "bin", "python")
 		install(t, "python3", "-m", "venv", dir)
-		install(t, python, "-m", "pip", "install", "-q", "confluent-kafka==2.16.1")
+		install(t, python, "-m", "pip", "install", "-q", "confluent-kafka==2.16.2")
 		transact(t, "classic", programTransactor(python, []string{script}))
 		transact(t, "consumer", programTransactor(python, []string{script}, "group.protocol=consumer"))
 	})

@@ -26,7 +26,7 @@ func (c *cluster) serialize(t *testing.T, topic string) {
 	python := filepath.Join(venv, "bin", "python")
 	commands := [][]string{
 		{need(t, "python3"), "-m", "venv", venv},
-		{python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka[avro,json,protobuf]==2.16.1"},
+		{python, "-m", "pip", "install", "-q", "--no-compile", "confluent-kafka[avro,json,protobuf]==2.16.2"},
 		{python, filepath.Join("testdata", "serialize.py"), c.Bootstrap()[0], c.RegistryURL, admin, password, topic},
 	}
 	if exec.CommandContext(ctx, python, "-m", "pip", "--version").Run() == nil {

@@ -112,7 +112,7 @@ func (m *machine) serve(server, ready string) {
 }
 
 // withPodman makes docker on a machine stand for a Podman of its own, and for Docker Compose on top of it. Its image
-// golang:1.26 is this machine's Go. It returns the path of Podman's socket.
+// golang:1.27 is this machine's Go. It returns the path of Podman's socket.
 func (m *machine) withPodman() string {
 	t := m.t
 	dir, err := os.MkdirTemp("", "podman") // short enough for sockets
@@ -136,7 +136,7 @@ esac
 	m.serve("podman system service --time 0 unix://"+dir+"/socket", "test -S "+dir+"/socket")
 	t.Cleanup(func() { m.run("podman rm --all --force --time 0") })
 	m.run(`mkdir -p ` + dir + `/golang/tmp && cd ` + dir + `/golang && ln -s usr/bin usr/lib usr/lib64 . && tar -c . | podman import ` +
-		`-c 'ENV PATH=/goroot/bin:/usr/bin' -c 'ENV GOMODCACHE=/gomodcache' -c 'ENV GOCACHE=/gocache' -c 'ENV GOPROXY=off' - golang:1.26`)
+		`-c 'ENV PATH=/goroot/bin:/usr/bin' -c 'ENV GOMODCACHE=/gomodcache' -c 'ENV GOCACHE=/gocache' -c 'ENV GOPROXY=off' - golang:1.27`)
 	return dir + "/socket"
 }
 

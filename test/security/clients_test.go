@@ -36,7 +36,7 @@ var clients = []struct {
 }{
 	{"franz-go", func(*testing.T) driver { return driveFranz }, "SASL_AUTHENTICATION_FAILED", "tls: "},
 	{"java", func(t *testing.T) driver { return script(java(t, "testdata/Login.java")...) }, "SaslAuthenticationException", "SslAuthenticationException"},
-	{"librdkafka", python("confluent-kafka==2.11.1", "librdkafka_login.py"), "_AUTHENTICATION", "alert"},
+	{"librdkafka", python("confluent-kafka==2.16.2", "librdkafka_login.py"), "_AUTHENTICATION", "alert"},
 	// kafka-python's producer logs a SASL error, retries and raises a timeout, also with Apache Kafka.
 	// 2.2.15 replaces every error code with a retriable connection error (conn.py:797-801 and 817).
 	// 3.0.13 catches the error while bootstrapping (net/manager.py:142), but its connection API raises it.

@@ -1,6 +1,6 @@
 module github.com/quorate/quorate/tools/package
 
-go 1.26.7
+go 1.27.0
 
 tool github.com/goreleaser/nfpm/v2/cmd/nfpm
 
@@ -14,7 +14,7 @@ require (
 	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
-	golang.org/x/crypto/x509roots/fallback v0.0.0-20261030153154-30a33513ff6d
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261222204925-9fdfd382df7f
 	golang.org/x/mod v0.44.0
 	golang.org/x/sys v0.51.0
 	golang.org/x/term v0.49.0

@@ -32,10 +32,10 @@ func write(t *testing.T, dir, name, content string) {
 func newModule(t *testing.T) module {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "my projects")
-	write(t, dir, "own/go.mod", "module example.org/own\n\ngo 1.26\n\nrequire example.org/other v0.0.0\n\nreplace example.org/other => ../other\n")
+	write(t, dir, "own/go.mod", "module example.org/own\n\ngo 1.27\n\nrequire example.org/other v0.0.0\n\nreplace example.org/other => ../other\n")
 	write(t, dir, "own/main.go", "package main\n\nimport (\n\t_ \"example.org/other\"\n\n\t\"example.org/own/inner\"\n)\n\nfunc main() { inner.Do() }\n")
 	write(t, dir, "own/inner/inner.go", "package inner\n\nfunc Do() {}\n")
-	write(t, dir, "other/go.mod", "module example.org/other\n\ngo 1.26\n")
+	write(t, dir, "other/go.mod", "module example.org/other\n\ngo 1.27\n")
 	write(t, dir, "other/other.go", "package other\n")
 	return module{filepath.Join(dir, "own")}
 }

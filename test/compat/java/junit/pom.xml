@@ -10,7 +10,7 @@
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-console-standalone</artifactId>
-      <version>1.14.4</version>
+      <version>6.1.3</version>
     </dependency>
   </dependencies>
 </project>
