@@ -262,7 +262,7 @@ KAFKA_JARS = test/compat/java/target/dependency
 
 MIRROR_MAKER_JARS = test/compat/java/mirror/target/dependency
 $(KAFKA_JARS) $(MIRROR_MAKER_JARS): %/target/dependency: %/pom.xml
-	@command -v mvn >/dev/null || { echo "fetching Apache Kafka needs Maven and a JDK: apt-get install maven default-jdk-headless" >&2; exit 1; }
+	@command -v mvn >/dev/null || { echo "fetching Apache Kafka needs Maven and a JDK: apt-get install maven openjdk-25-jdk-headless" >&2; exit 1; }
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
 	touch "$@"
 

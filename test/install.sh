@@ -33,7 +33,7 @@ unpack() {
 program() { command -v "$1" >/dev/null || package "${2:-$1}"; }
 
 java_client() {
-  program javac default-jdk-headless
+  program javac openjdk-25-jdk-headless
   program mvn maven
   make -s test/compat/java/target/dependency || echo "missing: Kafka's Java client from Maven"
 }
@@ -58,7 +58,7 @@ orchestrators() {
 postgresql() { compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || package postgresql; }
 
 testcontainers() {
-  program javac default-jdk-headless
+  program javac openjdk-25-jdk-headless
   program mvn maven
   test/container/testcontainers.sh || echo "missing: Testcontainers for Java or Python; see test/container/testcontainers.sh"
 }

@@ -21,6 +21,12 @@ jobs:
         with:
           fetch-depth: 0 # the gate skips the linters whose inputs are those of the last release
           persist-credentials: false
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}
+      - uses: actions/setup-node@v6
+        with: {node-version: "26"}
       - uses: actions/setup-go@v6
         with:
           go-version: "1.27"

@@ -17,6 +17,12 @@ jobs:
         with:
           fetch-depth: 0 # the year of operations begins on a released commit
           persist-credentials: false
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}
+      - uses: actions/setup-node@v6
+        with: {node-version: "26"}
       - uses: actions/setup-go@v6
         with:
           go-version: "1.27"
@@ -37,6 +43,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}
+      - uses: actions/setup-node@v6
+        with: {node-version: "26"}
       - uses: actions/setup-go@v6
         with:
           go-version: "1.27"

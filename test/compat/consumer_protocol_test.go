@@ -21,7 +21,7 @@ import (
 //test:long
 //test:stress -topics /etcd-raft
 func TestJavaConsumerProtocol(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)

@@ -26,7 +26,7 @@ import (
 //
 //test:long
 func TestDumpLogSegmentsOfCompactedLogs(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	for _, codec := range []record.Codec{record.None, record.Zstd} {
 		t.Run(codec.String(), func(t *testing.T) { dumpCompacted(within(t, 4*time.Minute), t, jars, codec) })

@@ -28,7 +28,7 @@ const dumpLogSegments = "org.apache.kafka.tools.DumpLogSegments"
 //test:long
 //test:stress -topics /etcd-raft
 func TestDumpLogSegments(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 4*time.Minute)

@@ -44,7 +44,7 @@ status.storage.replication.factor = 3
 //
 //test:long
 func TestMirrorMaker(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := mavenJars(t, "mirror")
 	ctx := within(t, 3*time.Minute)
 	source, target := shared(t, "etcd-raft"), shared(t, "hashicorp-raft")
@@ -92,7 +92,7 @@ func TestMirrorMaker(t *testing.T) {
 //
 //test:long
 func TestBackToKafka(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	const topic, group = "going-back", "going-back"
 	jars, source, kafka := mavenJars(t, "mirror"), shared(t, backends[0]), startKafka(t, nil)
 	ctx := within(t, 5*time.Minute)

@@ -26,7 +26,7 @@ import (
 //test:long /etcd-raft
 //test:stress /hashicorp-raft
 func TestMetadataQuorumTool(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

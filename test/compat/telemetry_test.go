@@ -24,7 +24,7 @@ import (
 //test:long /hashicorp-raft
 //test:stress /etcd-raft
 func TestClientMetrics(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
@@ -66,7 +66,7 @@ func TestClientMetrics(t *testing.T) {
 //test:long
 func TestClientsPage(t *testing.T) {
 	const path = "docs/operations/clients.md"
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	page, err := os.ReadFile("../../" + path)
 	must.NoError(t, err)

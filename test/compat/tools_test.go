@@ -30,7 +30,7 @@ const toolsTime = 3 * time.Minute
 //test:long /hashicorp-raft
 //test:stress -topics /etcd-raft
 func TestTools(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		tools := startTools(t, jars, strings.Join(c.Bootstrap(), ","))

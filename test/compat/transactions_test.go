@@ -18,7 +18,7 @@ import (
 // Kafka's own dump tool reads what transactions leave on disk: markers, the index of aborted transactions, producers
 // with an open one. The test writes to the log directly.
 func TestDumpLogSegmentsOfTransactions(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	ctx := within(t, 4*time.Minute)
 	dir := filepath.Join(t.TempDir(), "paid-0")

@@ -14,7 +14,7 @@ import (
 //
 //test:long
 func TestJavaZstdLevels(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	c := shared(t, backends[0]) // the leader checks a batch before any mechanism replicates it
 	for _, level := range []string{"1", "19", "20", "21", "22"} {
