@@ -2,7 +2,9 @@ package replica
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/storage/log"
@@ -29,18 +31,20 @@ func (p *Partition) futureTimestamp() (_ storage.FutureTimestamp, ok bool) {
 	if l == nil || !l.mine || !clock.Known() {
 		return storage.FutureTimestamp{}, false
 	}
-	isFuture := func(s log.Stretch) bool { return s.Start < s.End && log.IsFuture(s.Newest, clock.Now()) }
-	describe := func(s log.Stretch, stops storage.Chore) storage.FutureTimestamp {
-		return storage.FutureTimestamp{Topic: p.topic, Partition: p.key.partition, Start: s.Start, End: s.End, Timestamp: s.Newest, Stops: stops}
-	}
-	if l.settings.deletes && l.settings.retention >= 0 {
-		if oldest := p.oldest(); isFuture(oldest) {
-			return describe(oldest, storage.Retention), true
+	describe := func(s log.Stretch, stops storage.Chore, age time.Duration) storage.FutureTimestamp {
+		return storage.FutureTimestamp{
+			Topic: p.topic, Partition: p.key.partition, Start: s.Start, End: s.End, Timestamp: s.Newest, Stops: stops,
+			Until: s.Newest + min(age.Milliseconds(), math.MaxInt64-s.Newest),
 		}
 	}
-	if l.settings.compacts && l.settings.minCompactionLag > 0 {
-		if young, found := p.log.FirstTooYoung(l.settings.minCompactionLag); found && isFuture(young) {
-			return describe(young, storage.Compaction), true
+	if age := l.settings.retention; l.settings.deletes && age >= 0 {
+		if oldest := p.oldest(); oldest.IsHeldUp(age, clock.Now()) {
+			return describe(oldest, storage.Retention, age), true
+		}
+	}
+	if age := l.settings.minCompactionLag; l.settings.compacts && age > 0 {
+		if young, found := p.log.FirstTooYoung(age); found && young.IsHeldUp(age, clock.Now()) {
+			return describe(young, storage.Compaction, age), true
 		}
 	}
 	return storage.FutureTimestamp{}, false

@@ -148,7 +148,7 @@ func (c *cleaning) rewrite(ctx context.Context, g segmentGroup) (s *segment, err
 	}
 	s.releaseExcess()
 	s.sealedSynced, s.snapshotSynced = true, first.snapshotSynced
-	s.firstSeen, s.firstTime = first.firstSeen, first.firstTime
+	s.inheritFirst(first)
 	s.noteArrival(g.segments[len(g.segments)-1].arrival.Load())
 	return s, s.sync()
 }

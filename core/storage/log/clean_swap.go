@@ -197,7 +197,8 @@ func (d *directory) renamed(s *segment) *segment {
 	named.size.Store(s.size.Load())
 	named.maxTime.Store(s.maxTime.Load())
 	named.arrival.Store(s.arrival.Load())
-	named.maxTimeOffset, named.firstSeen, named.firstTime = s.maxTimeOffset, s.firstSeen, s.firstTime
+	named.maxTimeOffset = s.maxTimeOffset
+	named.inheritFirst(s)
 	named.sealedSynced, named.snapshotSynced = s.sealedSynced, s.snapshotSynced
 	for to, from := range map[*index]*index{named.offsets: s.offsets, named.times: s.times} {
 		to.buffer.Store(&indexBuffer{flushed: from.count(), sums: from.buffer.Load().sums})

@@ -1,6 +1,9 @@
 package log
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // maxLead is how far a timestamp may be ahead of the cluster's time before it counts as one from the future. It is a little
 // more than the default of message.timestamp.after.max.ms admits.
@@ -15,6 +18,14 @@ func IsFuture(timestamp int64, now time.Time) bool {
 type Stretch struct {
 	Start, End int64 // End is the offset after it
 	Newest     int64 // the time from which their age counts, in milliseconds, or -1
+	// Written estimates when they were written, in milliseconds, without trusting Newest. It is 0 if nothing is known.
+	Written int64
+}
+
+// IsHeldUp reports whether the records would be older than age by now, but for a timestamp from the future.
+func (s Stretch) IsHeldUp(age time.Duration, now time.Time) bool {
+	isOld := s.Written > 0 && now.Sub(time.UnixMilli(s.Written)) > age
+	return s.Start < s.End && isOld && IsFuture(s.Newest, now)
 }
 
 // Oldest returns the segment that retention deletes next.
@@ -36,5 +47,9 @@ func (l *Log) FirstTooYoung(minLag time.Duration) (_ Stretch, ok bool) {
 
 func (l *Log) stretchOf(v *view, i int) Stretch {
 	s := v.segments[i]
-	return Stretch{Start: max(s.base, l.Start()), End: l.pub.boundOf(v, i), Newest: s.newest()}
+	written := s.begun.Load()
+	if i+1 < len(v.segments) { // the next segment began when this one was complete
+		written = cmp.Or(v.segments[i+1].begun.Load(), written)
+	}
+	return Stretch{Start: max(s.base, l.Start()), End: l.pub.boundOf(v, i), Newest: s.newest(), Written: written}
 }

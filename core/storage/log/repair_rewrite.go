@@ -90,7 +90,8 @@ func (m *mended) write(ctx context.Context, source Source) error {
 			return err
 		}
 	}
-	s.sealedSynced, s.snapshotSynced, s.firstSeen, s.firstTime = true, true, old.firstSeen, old.firstTime
+	s.sealedSynced, s.snapshotSynced = true, true
+	s.inheritFirst(old)
 	s.noteArrival(old.arrival.Load())
 	if err := m.out.Flush(); err != nil {
 		return err

@@ -25,6 +25,7 @@ type segment struct {
 	damage  atomic.Pointer[[]Damage] // ascending and disjoint; nil if none is known
 	maxTime atomic.Int64             // largest timestamp of a record, or record.NoTimestamp
 	arrival atomic.Int64             // like maxTime, but counts empty batches, and the arrival of batches without a timestamp
+	begun   atomic.Int64             // the earlier of firstTime and firstSeen in the cluster's time; 0 until the first batch
 
 	// Guarded by writer.mu.
 	maxTimeOffset int64     // last offset of the batch that has maxTime
@@ -213,9 +214,10 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 		return nil, err
 	}
 	c := &segment{
-		location: s.location, file: s.file, snapshotSynced: s.snapshotSynced, firstSeen: s.firstSeen, firstTime: s.firstTime,
+		location: s.location, file: s.file, snapshotSynced: s.snapshotSynced,
 		offsets: s.offsets.truncated(offsets), times: s.times.truncated(times), txns: txns,
 	}
+	c.inheritFirst(s)
 	c.size.Store(size)
 	c.writtenBack = c.wholeUnits()
 	c.indexDamaged.Store(s.indexDamaged.Load() && size > 0)
@@ -321,4 +323,15 @@ func (s *segment) readFirst(now time.Time) {
 // noteFirst records the first batch, from which the segment ages.
 func (s *segment) noteFirst(first record.Batch, now time.Time) {
 	s.firstSeen, s.firstTime = now, first.MaxTimestamp()
+	begun := s.dir.clock.Now().UnixMilli()
+	if s.firstTime > 0 {
+		begun = min(begun, s.firstTime)
+	}
+	s.begun.Store(begun)
+}
+
+// inheritFirst lets s age like the segment that it replaces.
+func (s *segment) inheritFirst(old *segment) {
+	s.firstSeen, s.firstTime = old.firstSeen, old.firstTime
+	s.begun.Store(old.begun.Load())
 }

@@ -24,24 +24,37 @@ type FutureTimestamp struct {
 	End       int64 `json:"end"`
 	Timestamp int64 `json:"timestamp_ms"`
 	Stops     Chore `json:"stops"`
+	// Until is when the chore continues by itself.
+	Until int64 `json:"until_ms"`
 }
 
 // lastDatedYear is the last year that is shown as a date.
 const lastDatedYear = 9999
 
-// Describe says what has stopped, and what to do. It leaves the partition's name to the caller.
+// dateOf formats a time in milliseconds, unless it is too far ahead to be meant as one.
+func dateOf(millis int64) (_ string, ok bool) {
+	at := time.UnixMilli(millis).UTC()
+	return at.Format(time.RFC3339), at.Year() <= lastDatedYear
+}
+
+// Describe says what is held up, for how long, and what to do. It leaves the partition's name to the caller.
 func (f FutureTimestamp) Describe() string {
-	meaning := "probably not in milliseconds"
-	if f.Timestamp < time.Date(lastDatedYear+1, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() {
-		meaning = time.UnixMilli(f.Timestamp).UTC().Format(time.RFC3339)
+	meaning, ok := dateOf(f.Timestamp)
+	if !ok {
+		meaning = "probably not in milliseconds"
 	}
-	found := fmt.Sprintf("the segment with offsets %d to %d has the future timestamp %d (%s)", f.Start, f.End-1, f.Timestamp, meaning)
+	wait := "waiting will not help"
+	if until, ok := dateOf(f.Until); ok {
+		wait = "waiting is enough if the records may stay until " + until
+	}
+	found := fmt.Sprintf("the segment with offsets %d to %d has the future timestamp %d (%s); if the brokers' clocks are right, correct the producer; %s",
+		f.Start, f.End-1, f.Timestamp, meaning, wait)
 	if f.Stops == Compaction {
-		return "compaction has stopped, because " + found + "; correct the producer, and set min.compaction.lag.ms=0"
+		return "compaction is held up, because " + found + "; to compact all records now, including recent ones, set min.compaction.lag.ms=0"
 	}
 	trim := fmt.Sprintf("quorate topic trim --partition %d --before-offset %d", f.Partition, f.End)
 	if strings.HasPrefix(f.Topic, "-") {
 		trim += " --"
 	}
-	return fmt.Sprintf("retention by age has stopped, because %s; if the brokers' clocks are right, correct the producer, and delete all those records with: %s %s", found, trim, f.Topic)
+	return fmt.Sprintf("retention by age is held up, because %s; to delete the whole segment now, including records that have not expired, run: %s %s", found, trim, f.Topic)
 }

@@ -9,9 +9,33 @@ import (
 // expirer applies retention.ms and retention.bytes to both tiers. It remembers the oldest chunk, so that it reads the
 // catalog only when that has expired.
 type expirer struct {
-	oldest tier.Entry // zero if it is unknown
+	oldest datedChunk // zero if it is unknown
 	start  int64      // the pointer's Start and the leader epoch when oldest was found
 	epoch  int32
+}
+
+// datedChunk is a chunk with a time that does not depend on its own timestamps.
+type datedChunk struct {
+	tier.Entry
+	written int64 // see log.Stretch.Written
+}
+
+// dateChunk dates a chunk by the present, or by the next chunk if its own timestamp is from the future. It keeps an earlier date
+// of the same chunk.
+func (t *turn) dateChunk(e tier.Entry, before datedChunk) (datedChunk, error) {
+	dated := datedChunk{e, t.date.UnixMilli()}
+	if before.Entry == e {
+		dated.written = before.written
+	}
+	if !log.IsFuture(e.Newest, t.date) || e.End >= t.pointer.End {
+		return dated, nil
+	}
+	next, err := t.Chain(&t.pointer).First(t.load, func(later tier.Entry) bool { return later.End > e.End })
+	if err != nil {
+		return datedChunk{}, err
+	}
+	dated.written = min(dated.written, next.Newest)
+	return dated, nil
 }
 
 // next returns the pointer without the expired records, or nil if nothing changes. tail is the log after the pointer's end,
@@ -22,10 +46,11 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 		*x = expirer{}
 		return t.expireTail(tail), nil
 	}
-	known := x.oldest != tier.Entry{} && x.start == p.Start && x.epoch == t.replica.LeaderEpoch
+	known := x.oldest.Entry != tier.Entry{} && x.start == p.Start && x.epoch == t.replica.LeaderEpoch
 	if known && !t.expired(x.oldest.Newest, p.Bytes+local-x.oldest.Bytes) {
 		return nil, nil
 	}
+	before := x.oldest
 	*x = expirer{}
 	// DeleteRecords does not read the catalog, so the pointer's own count may be too high.
 	bytes, newest, err := t.Chain(&p).Measure(t.load)
@@ -48,8 +73,9 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 		return nil, err
 	}
 	if start == p.Start && bytes == p.Bytes {
-		*x = expirer{oldest, start, t.replica.LeaderEpoch}
-		return nil, nil
+		dated, err := t.dateChunk(oldest, before)
+		*x = expirer{dated, start, t.replica.LeaderEpoch}
+		return nil, err
 	}
 	p.Bytes, p.Newest = bytes, newest
 	return new(withStart(p, start, t.replica.Log)), nil

@@ -23,7 +23,7 @@ type leader struct {
 
 	listens atomic.Bool // new records should cause a step
 	failure atomic.Pointer[failure]
-	oldest  atomic.Pointer[tier.Entry] // a copy of the expirer's; nil or zero if it is unknown
+	oldest  atomic.Pointer[datedChunk] // a copy of the expirer's; nil or zero if it is unknown
 }
 
 func (l *leader) step(ctx context.Context) (wait time.Duration) {

@@ -90,7 +90,7 @@ func (t *Task) Oldest(p *metadata.Tier) log.Stretch {
 	if e == nil || e.Base > p.Start || e.End <= p.Start {
 		return log.Stretch{}
 	}
-	return log.Stretch{Start: p.Start, End: e.End, Newest: e.Newest}
+	return log.Stretch{Start: p.Start, End: e.End, Newest: e.Newest, Written: e.written}
 }
 
 // HasLostChunk reports whether the leader's work, or a read in the last hour, has met a missing or damaged chunk.
