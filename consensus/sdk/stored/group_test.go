@@ -150,10 +150,10 @@ func TestUnreadableValues(t *testing.T) {
 		{"a damaged head", "head", flip, open, consensus.ErrStoreUnreachable, "is damaged", false},
 		{"a newer head", "head", newer, open, consensus.ErrDataIncompatible, "newer SDK", false},
 		{"a damaged chunk", "c-", flip, read, consensus.ErrStoreUnreachable, "is damaged", true},
-		{"a missing chunk", "c-", remove, read, consensus.ErrStoreUnreachable, "has lost the entries", true},
+		{"a missing chunk", "c-", remove, read, consensus.ErrStoreUnreachable, "cannot read entry", true},
 		{"a damaged snapshot", "s-", flip, fetch, consensus.ErrSnapshotInvalid, "is damaged", false},
-		{"a missing part of the snapshot", "s-", remove, fetch, consensus.ErrStoreUnreachable, "has lost the entries", false},
-		{"a missing snapshot", "snapshot", remove, fetch, consensus.ErrStoreUnreachable, "has lost the entries", false},
+		{"a missing part of the snapshot", "s-", remove, fetch, consensus.ErrStoreUnreachable, "is missing", false},
+		{"a missing snapshot", "snapshot", remove, fetch, consensus.ErrStoreUnreachable, "is missing", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inBubble(t, 0, func(c *cluster) {
@@ -176,7 +176,13 @@ func TestUnreadableValues(t *testing.T) {
 					err = tt.call(r)
 				}
 				c.wantError(err, tt.want, tt.words)
+				if errors.Is(err, consensus.ErrStoreUnreachable) && consensus.StoreProblemKindOf(err) != consensus.StoreDamaged {
+					t.Errorf("%v has the kind %q", err, consensus.StoreProblemKindOf(err))
+				}
 				c.settle()
+				if tt.halts && !c.reports(consensus.StoreDamaged, tt.words) {
+					t.Errorf("the replica reports %v", r.storeProblem())
+				}
 				if leader, _ := c.ready(); tt.halts && (leader != nil || r.storeProblem() == nil) {
 					t.Errorf("the replica leads (%t), and reports %v", leader != nil, r.storeProblem())
 				}

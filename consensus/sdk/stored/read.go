@@ -63,7 +63,8 @@ func (g *group) failedRead(index uint64, err error) error {
 		return consensus.ErrCompacted
 	}
 	if !errors.Is(err, errFormat) {
-		err = fmt.Errorf("%w of the log %s from %d on: %w", errLost, g.log.name(), index, err)
+		// This is no loss yet: a replica that has applied the entry can cover it with a snapshot.
+		err = consensus.StoreDamaged.Wrap(fmt.Errorf("cannot read entry %d of the log %s: %w", index, g.log.name(), err))
 	}
 	g.gap.Store(&gap{index: index, why: err})
 	return unreachable(err)

@@ -105,7 +105,9 @@ func (g *group) Snapshot(ctx context.Context) (consensus.SnapshotMeta, io.ReadCl
 	case errors.Is(err, errDamaged):
 		err = fmt.Errorf("%w: %w", consensus.ErrSnapshotInvalid, err)
 	case errors.Is(err, ErrMissing), err == nil && p.index < needed:
-		err = unreachable(fmt.Errorf("%w of the log %s up to %d, which its snapshot held", errLost, g.log.name(), max(needed, p.index)))
+		// The leader's audit has it replaced.
+		missing := fmt.Errorf("the snapshot of the log %s at entry %d is missing", g.log.name(), max(needed, p.index))
+		err = unreachable(consensus.StoreDamaged.Wrap(missing))
 	case err != nil:
 		err = unreachable(err)
 	case p.index == 0:
