@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/storage"
@@ -102,13 +103,10 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 				return q
 			}
 		}
-		switch {
-		case len(f.Evidence.Shared) > 0: // the controller's address may lead to another broker
-			return askQuorum(ctx, source)
-		case f.Evidence.IsSilent(cluster.ControllerID):
-			return askQuorum(ctx, until{client, began.Add(silenceWait + lastChance)})
+		if len(f.Evidence.Shared) > 0 { // the controller's address may lead to another broker
+			return askQuorum(ctx, besideSilence(source, f.Evidence, began))
 		}
-		return askQuorum(ctx, client)
+		return askQuorum(ctx, besideSilence(client, f.Evidence, began))
 	})
 	f.Quorum, f.Log, f.QuorumError, err = q.partition, q.log, q.err, ctx.Err()
 	asked.Wait()
@@ -118,6 +116,15 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 		f.Mirrors, f.MirrorsError = askMirrors(ctx, each.broker(freshest.Broker), f.Replication.Topics)
 	}
 	return f, err
+}
+
+// besideSilence limits requests to what is left of a check's time if any broker is silent. The check has already waited for
+// that broker, and the client may choose it while no controller is known.
+func besideSilence(client kmsg.Requestor, e causes.Evidence, began time.Time) kmsg.Requestor {
+	if slices.ContainsFunc(e.Unanswered, e.IsSilent) {
+		return until{client, began.Add(silenceWait + lastChance)}
+	}
+	return client
 }
 
 // askFirst prefers the client's first seed broker, which has just answered. The client would choose any, also one that hangs.

@@ -1,12 +1,15 @@
 package health
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -32,6 +35,35 @@ func TestHandOverIsNoFailure(t *testing.T) {
 			})
 			if !errors.Is(got.err, tt.want) {
 				t.Errorf("%s: got %v, want %v", tt.name, got.err, tt.want)
+			}
+		})
+	}
+}
+
+// unanswering is a client that finds no controller.
+type unanswering struct{}
+
+func (unanswering) Request(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestSilentBrokerShortensTheSearchForALeader(t *testing.T) {
+	views := map[int32]causes.View{1: {Broker: 1}}
+	for name, tt := range map[string]struct {
+		evidence causes.Evidence
+		want     time.Duration
+	}{
+		"any broker is silent": {causes.Evidence{Views: views, Unanswered: []int32{3}}, silenceWait + lastChance},
+		"all have answered":    {causes.Evidence{Views: views}, viewPatience + leaderWait},
+		"none has answered":    {causes.Evidence{Unanswered: []int32{1, 3}}, viewPatience + leaderWait},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			time.Sleep(viewPatience)
+			q := askQuorum(t.Context(), besideSilence(unanswering{}, tt.evidence, began))
+			if took := time.Since(began); q.err == nil || took != tt.want {
+				t.Errorf("%s: got %v after %v, want an error after %v", name, q.err, took, tt.want)
 			}
 		})
 	}

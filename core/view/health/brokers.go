@@ -24,7 +24,7 @@ const (
 	// silenceWait is how long a whole check waits for a broker that gives no view, or for its next heartbeat. Kafka's
 	// interval between heartbeats is 2 s.
 	silenceWait = 3500 * time.Millisecond
-	// lastChance is left after that to ask for the successor of a silent controller.
+	// lastChance is left after that to ask for the leader of the metadata log.
 	lastChance = 500 * time.Millisecond
 )
 
