@@ -95,8 +95,10 @@ func (t *Topics) launchWithOptions(ctx context.Context, name string, c candidate
 	refusal := past.refusal
 	if refusal == nil || past.refusedIn != reading.serial {
 		launched, err := t.launchBackend(ctx, reading.cfg, name, c.definition, proven)
-		// After a restart of the node, the old options may name a store that has been abandoned on purpose.
-		mayFallBack := past.worked || blamesOptions(err)
+		// After a restart of the node, the old options may name a store that has been abandoned on purpose. A driver also
+		// answers a wrong password with ErrInvalidArgument, so only data that needs the old options justifies them.
+		// If the survey has refused the options, the backend runs only to return its topics to in-sync replicas.
+		mayFallBack := past.worked || c.optionsError != nil || errors.Is(err, consensus.ErrDataIncompatible)
 		if err == nil || ctx.Err() != nil || !mayFallBack {
 			return launched, err
 		}
@@ -143,7 +145,7 @@ func sameOptions(a, b definition) bool {
 	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
 }
 
-// blamesOptions reports whether a backend's error may mean that its options do not suit it or its data.
+// blamesOptions reports whether an error in opening a log may mean that the backend's options do not suit that log.
 func blamesOptions(err error) bool {
 	return errors.Is(err, consensus.ErrDataIncompatible) || errors.Is(err, consensus.ErrInvalidArgument)
 }

@@ -157,3 +157,35 @@ func TestInterruptedCheckRefusesNothing(t *testing.T) {
 		t.Errorf("got a renewal: %t, and the refusal %q", renews, s.topics.Config.Refusal())
 	}
 }
+
+// picky is a backend that starts only without options.
+type picky struct {
+	consensus.Backend
+	refusal error
+}
+
+func (p picky) Start(ctx context.Context, cfg consensus.StartConfig) error {
+	if strings.Contains(string(cfg.Options), "max_append_entries") {
+		return p.refusal
+	}
+	return p.Backend.Start(ctx, cfg)
+}
+
+// The recorded options may lead to a store that the operator has abandoned.
+func TestRestartedNodeFallsBackOnlyForItsData(t *testing.T) {
+	for refusal, fallsBack := range map[error]bool{consensus.ErrInvalidArgument: false, consensus.ErrDataIncompatible: true} {
+		t.Run(refusal.Error(), func(t *testing.T) {
+			s := newRaftSite(t)
+			s.stop()
+			s.startNode(harmless)
+			s.topics.Embed = func(name string) (consensus.Backend, error) { return picky{backendtest.BuiltIn[name](), refusal}, nil }
+			b, err := s.topics.Launch(t.Context(), "hashicorp-raft")
+			if err == nil {
+				s.background(b.Run)()
+			}
+			if fallsBack && err != nil || !fallsBack && !errors.Is(err, refusal) {
+				t.Errorf("got %v, want a launch with the old options: %t", err, fallsBack)
+			}
+		})
+	}
+}
