@@ -22,29 +22,17 @@ const maxHandOvers = 3
 type outbox struct {
 	toLeader, toController, toBackend, toProcess *caller
 
-	due        bool      // a report is due even if nothing has been synced
-	synced     uint64    // in the last report
-	applied    uint64    // at the last review
-	stuck      time.Time // since when the backend's leader has been this member, unready and not applying
-	hidden     time.Time // since when this member has led while clients are not told of its broker
-	handedOver time.Time // when the last hand-over began
+	due        bool          // a report is due even if nothing has been synced
+	synced     uint64        // in the last report
+	applied    uint64        // at the last review
+	stuck      commits.Spell // the backend's leader is this member, unready and not applying
+	hidden     commits.Spell // this member leads while clients are not told of its broker
+	handedOver time.Time     // when the last hand-over began
 	refusals   *atomic.Int32
 }
 
 func newOutbox() outbox {
 	return outbox{toLeader: newCaller(), toController: newCaller(), toBackend: newCaller(), toProcess: newCaller(), refusals: new(atomic.Int32)}
-}
-
-// since returns for how long a condition has held, and keeps its start in began.
-func since(began *time.Time, holds bool, now time.Time) time.Duration {
-	if !holds {
-		*began = time.Time{}
-		return 0
-	}
-	if began.IsZero() {
-		*began = now
-	}
-	return now.Sub(*began)
 }
 
 // review tells the leader, the controller and the backend what they need to know. Nothing is lost with a message,
@@ -206,10 +194,10 @@ func (m *member) tellController(s logletstate.State) {
 // handOver gives up the leadership if another member should have it. The warden does so if this broker is at fault.
 func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Time) {
 	named := lead.Leader == m.cfg.ReplicaID && len(m.loglet.Members) > 1 && !m.stop.began
-	stuck := since(&m.outbox.stuck, named && m.view.Pipeline == nil && m.machine.index == m.outbox.applied, now)
+	stuck := m.outbox.stuck.Update(named && m.view.Pipeline == nil && m.machine.index == m.outbox.applied, now)
 	m.outbox.applied = m.machine.index
 	unlisted := !up(m.img, m.cfg.BrokerID) || m.roster.fencedAfter(m.img.Index)
-	hidden := since(&m.outbox.hidden, named && unlisted && !leaving(m.img, m.cfg.BrokerID), now)
+	hidden := m.outbox.hidden.Update(named && unlisted && !leaving(m.img, m.cfg.BrokerID), now)
 	if !m.loglet.Returning || !named {
 		m.outbox.refusals.Store(0)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/view/commits"
 )
 
 const (
@@ -26,10 +27,10 @@ type warden struct {
 	member *member // only the parts that are safe for concurrent use
 	log    *slog.Logger
 
-	unready  time.Time // since when the member has led without having committed the term's first entry, or without a majority
-	attempts int       // to step down, since the last quiet spell
-	failures int       // of those, in a row
-	tried    time.Time // when the last one ended
+	unready  commits.Spell // the member leads without having committed the term's first entry, or without a majority
+	attempts int           // to step down, since the last quiet spell
+	failures int           // of those, in a row
+	tried    time.Time     // when the last one ended
 }
 
 // A stepDownInput is what a warden knows about its leader at one instant.
@@ -53,7 +54,7 @@ func (w *warden) run(ctx context.Context) {
 		}
 		backend, _ := w.member.feed.process.backend.Get()
 		if backend == nil {
-			w.unready = time.Time{}
+			w.unready = commits.Spell{}
 			continue
 		}
 		now := time.Now()
@@ -72,7 +73,7 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (i
 	lead, _ := backend.LeaderFor(w.member.id)
 	named := lead.Leader == w.cfg.ReplicaID
 	shown, _ := w.member.feed.guard.Wrap(backend).LeaderFor(w.member.id)
-	in.stalled = since(&w.unready, named && shown.Role != consensus.LeaderReady, now)
+	in.stalled = w.unready.Update(named && shown.Role != consensus.LeaderReady, now)
 	if !named {
 		return in
 	}

@@ -41,14 +41,14 @@ type Tracker struct {
 	electing  time.Time      // since the first of them
 	failing   bool
 
-	waiting, idle, leaderless spell
+	waiting, idle, leaderless Spell
 }
 
-// spell is the time since when a condition has held, or zero.
-type spell struct{ began time.Time }
+// Spell measures for how long a condition has held without a break. The zero value is one that does not hold.
+type Spell struct{ began time.Time }
 
-// update returns for how long the condition has held.
-func (s *spell) update(holds bool, now time.Time) time.Duration {
+// Update returns for how long the condition has held.
+func (s *Spell) Update(holds bool, now time.Time) time.Duration {
 	if !holds {
 		s.began = time.Time{}
 		return 0
@@ -78,12 +78,12 @@ func (t *Tracker) Observe(take func() Sample) State {
 		t.noteElection(term, now)
 	}
 	if s.Applied.Sequence > 0 && s.Applied != t.proposal {
-		t.proposal, t.waiting = s.Applied, spell{}
+		t.proposal, t.waiting = s.Applied, Spell{}
 		t.forgive()
 	}
-	waited := t.waiting.update(waits, now)
-	idled := t.idle.update(led && !waits, now)
-	unled := t.leaderless.update(!hasLeader, now)
+	waited := t.waiting.Update(waits, now)
+	idled := t.idle.Update(led && !waits, now)
+	unled := t.leaderless.Update(!hasLeader, now)
 	switch {
 	case waited >= patience:
 		t.failing = true
@@ -109,7 +109,7 @@ func (t *Tracker) noteElection(term uint64, now time.Time) {
 	}
 	t.term = term
 	t.elections++
-	t.idle, t.leaderless = spell{}, spell{}
+	t.idle, t.leaderless = Spell{}, Spell{}
 	if t.elections > maxElections && now.Sub(t.electing) >= patience {
 		t.failing = true
 	}
