@@ -33,7 +33,8 @@ func StoreAdvice(kind consensus.StoreProblemKind) string {
 		return "check that nothing expires or changes the store's values, and restart no node: the running ones replace missing values " +
 			"with a snapshot; if this lasts for minutes, " + RestoreAdvice
 	case consensus.StoreSlow:
-		return "find out why the store's writes are slow, or raise consensus/timing/election_timeout well above their duration"
+		return "find out why the store's writes are slow; only if you cannot cure that, raise consensus/timing/election_timeout well above " +
+			"their duration and restart all nodes together, which interrupts every topic; see " + LostBackendPage
 	case consensus.StoreRefusing:
 		return "correct what the store objects to, such as a full disk or a limit on the size of values; the node then continues"
 	default:

@@ -43,6 +43,15 @@ func (all edges) how() string {
 	return ""
 }
 
+// advise puts the name server before other advice if an edge fails in a look-up.
+func (all edges) advise(otherwise string) string {
+	unresolved := all.where(func(e edge) bool { return strings.HasPrefix(e.Error, "lookup ") })
+	if len(unresolved) == 0 {
+		return otherwise
+	}
+	return fmt.Sprintf("a look-up fails, so check that the name server answers, and knows the name in %s; then %s", unresolved.addresses(), otherwise)
+}
+
 // unreached returns the cause of edges that lead to the same port, without its kind and advice.
 func unreached(port Port, in edges) Cause {
 	node := in[0].Peer
@@ -71,6 +80,7 @@ func downCause(in edges, relayed, lacksStore bool) Cause {
 	default:
 		c.Advice = fmt.Sprintf("check whether node %d runs or hangs, and its machine's network; read its log", c.Node)
 	}
+	c.Advice = in.advise(c.Advice)
 	return c
 }
 
@@ -113,14 +123,14 @@ func portCause(port Port, backend string, in edges) Cause {
 	} else {
 		c.Text += fmt.Sprintf(", its port for %s on %s", port, backend)
 	}
-	c.Advice = fmt.Sprintf("check the firewalls in front of node %d, its address and its certificates; %s", c.Node, listPorts)
+	c.Advice = in.advise(fmt.Sprintf("check the firewalls in front of node %d, its address and its certificates; %s", c.Node, listPorts))
 	return c
 }
 
 func isolatedCause(node int32, in, out edges) Cause {
 	failing := slices.Concat(in, out).failing()
 	c := Cause{Kind: Isolated, Node: node, From: failing.ends(node), Port: ClusterPort}
-	c.Advice = fmt.Sprintf("check the network of node %d: its interface, routes, firewall and MTU", node)
+	c.Advice = failing.advise(fmt.Sprintf("check the network of node %d: its interface, routes, firewall and MTU", node))
 	if len(in) > 0 {
 		c.Address = in[0].Address
 	}
@@ -145,7 +155,7 @@ func linkCause(between edges) Cause {
 	c := unreached(ClusterPort, between[:1])
 	c.Kind = Cut
 	pair := nodes(between.ends(-1))
-	c.Advice = fmt.Sprintf("check the route and the firewalls between %s; %s", pair, listPorts)
+	c.Advice = between.advise(fmt.Sprintf("check the route and the firewalls between %s; %s", pair, listPorts))
 	switch {
 	case between.are(Lossy):
 		c.Text = fmt.Sprintf("the link between %s loses packets, or is very slow", pair)

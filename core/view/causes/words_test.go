@@ -61,3 +61,22 @@ func TestAStoreProblemIsReadOnce(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestAFailedLookUpPointsToTheNameServer(t *testing.T) {
+	for kind, fault := range map[Kind]func(c *cluster){
+		Blocked:  func(c *cluster) { c.block(Silent, 3, 1, 2) },
+		Cut:      func(c *cluster) { c.block(Silent, 3, 1) },
+		Isolated: func(c *cluster) { c.block(Silent, 3, 1); c.block(Silent, 2, 1) },
+		Down:     func(c *cluster) { c.cut(Silent, 3, 1, 2); c.silence(3) },
+	} {
+		for failure, want := range map[string]bool{"lookup n3: i/o timeout": true, "no route to host": false} {
+			c := newCluster(3)
+			fault(c)
+			c.link(1, 3).Error = failure
+			got := Diagnose(c.Evidence)
+			if len(got) != 1 || got[0].Kind != kind || strings.Contains(got[0].Advice, "name server answers, and knows the name in n3:7001;") != want {
+				t.Errorf("%s with %q: got %+v", kind, failure, got)
+			}
+		}
+	}
+}
