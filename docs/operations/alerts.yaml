@@ -78,13 +78,20 @@ groups:
         labels: {severity: page}
         annotations:
           summary: the metadata log commits nothing, so topics and their leaders cannot change
-          action: "`quorate cluster health` names the nodes or the store. Restart no node that still serves."
+          action: "`quorate cluster health` names the nodes or the store. Restart no node that still serves, unless health advises it."
       - alert: QuorateLogletNotCommitting
-        expr: sum without (log, reason) (quorate_failing_logs{log="loglet"}) > 0
+        # Each loglet is judged like the metadata log. A node that has lost the cluster may still hold one that has ended.
+        expr: >-
+          count by (cluster, namespace, service, job) (
+            min by (cluster, namespace, service, job, loglet) (
+              sum without (reason) (quorate_loglet_failing) unless ignoring (loglet) quorate_cluster_lost == 1
+            ) > 0
+            or max by (cluster, namespace, service, job, loglet) (quorate_loglet_failing{reason="no_commits"}) > 0
+          )
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} loglets on {{ $labels.instance }} commit nothing"
+          summary: "{{ $value }} loglets commit nothing"
           action: Their partitions take no records. `quorate cluster health` names the nodes or the store.
       - alert: QuorateStoreProblem
         # The kind may alternate, so the rule leaves it out.

@@ -118,11 +118,35 @@ tests:
         exp_samples:
           - {labels: '{job="unled", alertname="QuorateMetadataNotCommitting"}', value: 1}
           - {labels: '{job="stalled", alertname="QuorateMetadataNotCommitting"}', value: 1}
+  - name: a loglet fails if all its members know no leader, or one sees no commits
+    interval: 1m
+    input_series:
+      - {series: 'quorate_loglet_failing{job="cut", instance="a", loglet="1", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="cut", instance="b", loglet="1", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_loglet_failing{job="cut", instance="c", loglet="1", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_loglet_failing{job="crossed", instance="a", loglet="1", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="crossed", instance="b", loglet="1", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_loglet_failing{job="crossed", instance="a", loglet="2", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_loglet_failing{job="crossed", instance="b", loglet="2", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="ended", instance="a", loglet="1", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="survivor", instance="a", loglet="1", reason="no_leader"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="survivor", instance="d", loglet="2", reason="no_leader"}', values: 0x5}
+      - {series: 'quorate_loglet_failing{job="stalled", instance="a", loglet="1", reason="no_commits"}', values: 1x5}
+      - {series: 'quorate_loglet_failing{job="stalled", instance="b", loglet="1", reason="no_commits"}', values: 0x5}
+      - {series: 'quorate_cluster_lost{job="ended", instance="a"}', values: 1x5}
+      - {series: 'quorate_cluster_lost{job="survivor", instance="a"}', values: 0x5}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="QuorateLogletNotCommitting", alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{job="survivor"}', value: 1}
+          - {labels: '{job="stalled"}', value: 1}
   - name: consensus topics
     interval: 1m
     input_series:
-      - {series: 'quorate_failing_logs{instance="a", log="loglet", reason="no_leader"}', values: 0 1 0 2 0x40}
-      - {series: 'quorate_failing_logs{instance="a", log="loglet", reason="no_commits"}', values: 0 0 0 0 2x40}
+      - {series: 'quorate_loglet_failing{instance="a", loglet="1", reason="no_leader"}', values: 0 1 0 1 0x40}
+      - {series: 'quorate_loglet_failing{instance="a", loglet="1", reason="no_commits"}', values: 0 0 0 0 1x40}
+      - {series: 'quorate_loglet_failing{instance="a", loglet="2", reason="no_leader"}', values: 0 0 0 1x40}
       - {series: 'quorate_replication_backend_failing{instance="a", backend="raft"}', values: 1 0 1 0 1 0 1 0x40}
       - {series: 'quorate_replication_backend_failing{instance="b", backend="raft"}', values: 1 0x40}
       - {series: 'quorate_replication_fallback_partitions{job="quorate", instance="a", backend="raft", reason="out_of_sync"}', values: 4x40}
@@ -132,9 +156,9 @@ tests:
       - alertname: QuorateLogletNotCommitting
         eval_time: 4m
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
+          - exp_labels: {severity: page}
             exp_annotations:
-              summary: 2 loglets on a commit nothing
+              summary: 2 loglets commit nothing
               action: Their partitions take no records. `quorate cluster health` names the nodes or the store.
       - alertname: QuorateTopicsBackendDown
         eval_time: 6m

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"strconv"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
@@ -39,25 +41,38 @@ func (c *Commits) Logs() commits.Logs {
 	return logs
 }
 
-var failingLogs = prometheus.NewDesc("quorate_failing_logs",
-	"Consensus logs that commit nothing, as this node sees them.", []string{"log", "reason"}, nil)
+var (
+	failingLogs = prometheus.NewDesc("quorate_failing_logs",
+		"Consensus logs that commit nothing, as this node sees them.", []string{"log", "reason"}, nil)
+	logletFailing = prometheus.NewDesc("quorate_loglet_failing",
+		"1 while a loglet commits nothing, as this member sees it.", []string{"loglet", "reason"}, nil)
+)
 
 // FailingLogs exports the states that it returns.
 type FailingLogs func() commits.Logs
 
 // Describe implements prometheus.Collector.
-func (FailingLogs) Describe(out chan<- *prometheus.Desc) { out <- failingLogs }
+func (FailingLogs) Describe(out chan<- *prometheus.Desc) {
+	out <- failingLogs
+	out <- logletFailing
+}
 
 // Collect implements prometheus.Collector.
 func (f FailingLogs) Collect(out chan<- prometheus.Metric) {
 	logs := f()
 	for _, reason := range []commits.State{commits.NoLeader, commits.NoCommits} {
-		failing := 0.0
-		if logs.Metadata == reason {
-			failing = 1
+		failing := func(state commits.State) float64 {
+			if state == reason {
+				return 1
+			}
+			return 0
 		}
-		out <- prometheus.MustNewConstMetric(failingLogs, prometheus.GaugeValue, failing, "metadata", string(reason))
+		out <- prometheus.MustNewConstMetric(failingLogs, prometheus.GaugeValue, failing(logs.Metadata), "metadata", string(reason))
 		out <- prometheus.MustNewConstMetric(failingLogs, prometheus.GaugeValue, float64(len(logs.LogletsIn(reason))), "loglet", string(reason))
+		// Counts cannot show whether the members of a loglet agree.
+		for id, state := range logs.Loglets {
+			out <- prometheus.MustNewConstMetric(logletFailing, prometheus.GaugeValue, failing(state), strconv.FormatUint(id, 10), string(reason))
+		}
 	}
 }
 
