@@ -14,7 +14,7 @@ import (
 func TestActionsRunOnNode24(t *testing.T) {
 	first := map[string]int{
 		"actions/cache": 5, "actions/checkout": 5, "actions/deploy-pages": 5, "actions/setup-go": 6, "actions/upload-artifact": 6,
-		"actions/upload-pages-artifact": 5,
+		"actions/upload-pages-artifact": 5, "actions/setup-java": 5, "actions/setup-node": 5, "actions/setup-python": 6,
 	}
 	uses := regexp.MustCompile(`uses: (\S+)@v(\d+)`)
 	files, err := filepath.Glob("../../.github/workflows/*.yml")
