@@ -113,10 +113,10 @@ func replicaSpec(cfg configs.Config, d definition, peer configs.Peer, incarnatio
 	return spec, nil
 }
 
-// peerIdentity returns a backend's certificates, or nil. A secured node without any is alone. Its backend gets temporary ones,
+// peerIdentity returns a backend's certificates, or nil. On a secured single node without any, it gets temporary ones,
 // so that no other program can use its port.
 func peerIdentity(cfg configs.Config, peer configs.Peer) (*consensus.PeerTLS, error) {
-	if !peer.TLS.Enabled() && cfg.NeedsPeerTLS() {
+	if !peer.TLS.Enabled() && cfg.Single() && cfg.NeedsPeerTLS() {
 		return certificates.Temporary()
 	}
 	return certificates.ReadPeer(peer.TLS)
