@@ -121,7 +121,7 @@ func (s *Set) Read(raw json.RawMessage) []consensus.Diagnostic {
 	var given map[string]json.RawMessage
 	if len(raw) > 0 {
 		if err := json.Unmarshal(raw, &given); err != nil {
-			return []consensus.Diagnostic{{Message: fmt.Sprintf("the options are not a JSON object: %v", err)}}
+			return []consensus.Diagnostic{{Message: "the options are not a JSON object"}}
 		}
 	}
 	var problems []consensus.Diagnostic

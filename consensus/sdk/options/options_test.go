@@ -36,7 +36,7 @@ func TestRead(t *testing.T) {
 		{"null", `null`, defaults, nil},
 		{"an empty object", `{}`, defaults, nil},
 		{"all of them", `{"bytes": 1024, "profile": "wan", "sync": false}`, values{1024, "wan", false}, nil},
-		{"not an object", `[1]`, defaults, []consensus.Diagnostic{{Message: "the options are not a JSON object: json: cannot unmarshal array into Go value of type map[string]json.RawMessage"}}},
+		{"not an object", `[1]`, defaults, []consensus.Diagnostic{{Message: "the options are not a JSON object"}}},
 		{"every problem", `{"z": 1, "sync": null, "bytes": 1025, "profile": "moon", "a": 2}`, defaults, []consensus.Diagnostic{
 			{Path: "bytes", Message: "want a whole number from 1 to 1024, got 1025"},
 			{Path: "profile", Message: `want one of lan, wan, got "moon"`},
