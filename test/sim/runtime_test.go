@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -52,7 +53,7 @@ func simulatedRand(x uint64) uint64 {
 		x += uint64(bubble.now)
 	}
 	x *= 0xa0761d6478bd642f
-	hi, lo := math.Mul64(x, x^0xe7037ed1a0b428db)
+	hi, lo := bits.Mul64(x, x^0xe7037ed1a0b428db)
 	return hi ^ lo
 }
 
@@ -70,12 +71,14 @@ func simulatedChoice() uint64 {
 }
 `
 
-// mapAdditions is appended to package internal/runtime/maps, and replaces its calls of typ.Hasher.
+// mapHashes matches the places where package internal/runtime/maps hashes a key that may be an address.
+var mapHashes = regexp.MustCompile(`(hash :?= )((?:typ\.Hasher|memHash64AES|memHash64Fallback)\(.*, m\.seed\))`)
+
+// mapAdditions is appended to that package, and wraps those hashes.
 const mapAdditions = `
 // simulatedHash is the same for all keys that may be addresses, which vary between runs. The order
 // of such a map, for example of a context's children, then follows from its insertions and deletions.
-func simulatedHash(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr {
-	hash := typ.Hasher(key, seed) // panics on an unhashable key
+func simulatedHash(typ *abi.MapType, hash, seed uintptr) uintptr {
 	if kind := typ.Key.Kind(); kind == abi.Pointer || kind == abi.Chan || kind == abi.Interface {
 		return seed
 	}
@@ -106,7 +109,7 @@ func runtimeSources(t *testing.T) sources {
 
 	dir = filepath.Join(dir, "../internal/runtime/maps")
 	for path, text := range readSources(t, dir) {
-		files[path] = strings.ReplaceAll(text, "typ.Hasher(", "simulatedHash(typ, ")
+		files[path] = mapHashes.ReplaceAllString(text, "${1}simulatedHash(typ, $2, m.seed)")
 	}
 	files[filepath.Join(dir, "map.go")] += mapAdditions
 	return files
