@@ -50,6 +50,31 @@ func Run[O any](t *testing.T, d stored.Driver[O], options string) {
 	}
 }
 
+// Result is the outcome of checking one promise.
+type Result struct {
+	Promise string
+	Skipped bool
+	Err     error // how the promise is broken, or why it was skipped
+}
+
+// Check is Run for programs other than tests. It reports each result, and returns an error if it cannot finish.
+func Check[O any](ctx context.Context, d stored.Driver[O], options string, report func(Result)) error {
+	s := subjectOf(d, options)
+	opening, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := s.open(opening); err != nil {
+		return err
+	}
+	for _, p := range promises {
+		err := s.check(ctx, p)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		report(Result{Promise: p.name, Skipped: errors.Is(err, errNoProxy), Err: err})
+	}
+	return nil
+}
+
 // subject is the driver under test.
 type subject struct {
 	maxValueBytes   int

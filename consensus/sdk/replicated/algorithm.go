@@ -1,6 +1,8 @@
 package replicated
 
 import (
+	"strings"
+
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/options"
 )
@@ -26,7 +28,8 @@ type Config[M any] struct {
 	New func(*Replica[M]) Algorithm[M]
 }
 
-// Algorithm is one replica of one group. Its methods must not block.
+// Algorithm is one replica of one group. Its methods must not block. If it also has a method Close(), that is called
+// after all others, when the replica stops.
 type Algorithm[M any] interface {
 	// Receive handles a message. The sender need not be a known member, because this replica's log may be behind.
 	Receive(from uint64, m M, entries []Entry)
@@ -41,6 +44,17 @@ type Algorithm[M any] interface {
 	// learners and to choose successors.
 	Match(peer uint64) uint64
 }
+
+// Failure is a value for panic. It ends the process like any other, but is reported without Go's stack. It serves an
+// algorithm whose decisions are made elsewhere, such as in another process.
+type Failure struct {
+	Problem string // one line
+	Detail  string // shown in place of the stack
+	// Lost reports that no replica of the backend can run any more, so a simulation cannot repeat the failure.
+	Lost bool
+}
+
+func (f *Failure) Error() string { return strings.TrimSpace(f.Problem + "\n" + f.Detail) }
 
 // events is the part of an Algorithm that does not depend on its message.
 type events interface {

@@ -21,6 +21,9 @@ const (
 	typeConfiguration
 )
 
+// ChangesMembers reports whether appending an entry changes [Members].
+func ChangesMembers(e Entry) bool { return e.Type == typeConfiguration }
+
 const (
 	batchBytes    = 1 << 20
 	entryOverhead = 24 // as seglog counts it

@@ -40,6 +40,8 @@ func (l *loop) run(ctx context.Context, heartbeat time.Duration) (code int, why 
 		p := recover()
 		if err, ok := p.(error); ok && errors.Is(err, consensus.ErrStorageFailed) {
 			code, why = consensus.ExitStorage, err
+		} else if failure, ok := p.(*Failure); ok {
+			code, why = consensus.ExitBug, failure
 		} else if p != nil {
 			code, why = consensus.ExitBug, fmt.Errorf("%v\n%s", p, debug.Stack())
 		}
@@ -121,12 +123,19 @@ func (l *loop) stop() {
 	l.role = role{}
 	l.view.setLeadership(consensus.Leadership{Term: l.view.term()}, l.logger)
 	calls, proposals := l.inbox.take(true)
+	l.closeAlgorithm()
 	l.algorithm = nil
 	for _, call := range calls {
 		call(l)
 	}
 	for _, p := range proposals {
 		p.done(consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrShuttingDown})
+	}
+}
+
+func (l *loop) closeAlgorithm() {
+	if a, ok := l.algorithm.(interface{ Close() }); ok {
+		a.Close()
 	}
 }
 

@@ -72,6 +72,8 @@ func (s *stepped[M]) Turn(ticked bool) bool {
 	return len(s.inbox.wake) > 0
 }
 
+func (s *stepped[M]) Close() { s.loop.closeAlgorithm() }
+
 func (s *stepped[M]) State() seam.State {
 	l := s.loop
 	reported, _ := l.view.leadership.Get()

@@ -68,6 +68,7 @@ func (r *replica) crash(downtime time.Duration) {
 	if !r.isUp() {
 		return
 	}
+	r.process.Close()
 	r.store.crash()
 	r.process, r.busyUntil, r.wakeIsDue, r.tickIsDue = nil, 0, false, false
 	r.life++

@@ -6,7 +6,10 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/replicated"
 )
 
 // rule is a rule of docs/plugins/contract.md, or a part of one.
@@ -44,16 +47,25 @@ type failure struct {
 }
 
 // refusal matches the panics with which the SDK refuses a call.
-var refusal = regexp.MustCompile(`^rule (\w+): (\D*(\d+)?.*)`)
+var refusal = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^rule (\w+): (\D*(\d+)?.*)`) })
 
 // panicked turns a panic into a failure. It must be called while the panic's stack exists.
 func (w *world) panicked(p any) {
+	reported, isReported := p.(*replicated.Failure)
+	if isReported && reported.Lost {
+		w.subject.lost = true
+	}
 	if w.failure != nil {
 		return
 	}
-	w.fail(ruleCrash, 0, "Replica %d panics: %v.", w.running, p)
-	w.failure.stack = callers()
-	m := refusal.FindStringSubmatch(fmt.Sprint(p))
+	if isReported {
+		w.fail(ruleCrash, 0, "On replica %d, %s.", w.running, reported.Problem)
+		w.failure.stack = reported.Detail
+	} else {
+		w.fail(ruleCrash, 0, "Replica %d panics: %v.", w.running, p)
+		w.failure.stack = callers()
+	}
+	m := refusal().FindStringSubmatch(fmt.Sprint(p))
 	for _, r := range []rule{ruleTermGrows, ruleLeadOnce, ruleDelivered, ruleDense, ruleAgreement, ruleBounded} {
 		if m == nil || m[1] != r.id {
 			continue

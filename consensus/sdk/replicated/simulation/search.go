@@ -25,6 +25,19 @@ type subject struct {
 	capabilities []consensus.Capability
 	options      json.RawMessage
 	log          io.Writer // for the algorithm's logger; may be nil
+
+	cancelled <-chan struct{} // may be nil
+	lost      bool            // see replicated.Failure
+}
+
+// halted reports whether no further run may begin.
+func (s *subject) halted() bool {
+	select {
+	case <-s.cancelled:
+		return true
+	default:
+		return s.lost
+	}
 }
 
 func (s *subject) offers(c consensus.Capability) bool { return slices.Contains(s.capabilities, c) }
@@ -39,7 +52,7 @@ type result struct {
 // search runs random schedules until one fails or the work is done.
 func (s *subject) search(seed uint64, events int) (r result) {
 	random, t := rand.New(rand.NewPCG(seed, 0)), new(trace)
-	for r.events < events && r.failed == nil {
+	for r.events < events && r.failed == nil && !s.halted() {
 		w := s.run(newSchedule(random), t)
 		r.runs, r.events = r.runs+1, r.events+w.events
 		if w.failure != nil {
@@ -58,6 +71,9 @@ func (s *subject) repeats(w *world) bool {
 		times = shortRepeats
 	}
 	for range times {
+		if s.halted() {
+			break
+		}
 		again := s.run(w.schedule, new(trace))
 		if again.trace.digest() != w.trace.digest() || (again.failure == nil) != (w.failure == nil) {
 			return false

@@ -62,12 +62,12 @@ func (k *shrinker) pass() (improved bool) {
 
 func (k *shrinker) try(s schedule) bool {
 	for range k.seeds {
-		if k.events >= shrinkEvents {
+		if k.events >= shrinkEvents || k.subject.halted() {
 			break
 		}
 		w := k.subject.run(s, k.spare)
 		k.events += w.events + 1
-		if w.failure != nil && w.failure.rule == k.best.failure.rule {
+		if w.failure != nil && w.failure.rule == k.best.failure.rule && !k.subject.lost {
 			k.best, k.spare = w, k.best.trace
 			return true
 		}

@@ -32,11 +32,13 @@ func withTick(name string, tick func(*viewstamped)) Config {
 }
 
 // try returns the report of a short simulation, or "", and its notices.
-func try(t *testing.T, cfg Config, req request) (report, notices string) {
+func try(t *testing.T, cfg Config, req Request) (report, notices string) {
 	t.Helper()
 	var b strings.Builder
-	req.out = t.TempDir()
-	if _, err := simulate(cfg, req, "TestMine", io.Discard, &b); err != nil {
+	req.Out = t.TempDir()
+	req.Repeat = "go test -run " + testPattern("TestMine") + " -simulation.replay="
+	req.Log, req.Notices = io.Discard, &b
+	if _, err := Simulate(t.Context(), cfg, req); err != nil {
 		report = err.Error()
 	}
 	return report, b.String()
@@ -45,7 +47,7 @@ func try(t *testing.T, cfg Config, req request) (report, notices string) {
 //test:omit race flakes
 func TestAnotherAlgorithmPasses(t *testing.T) {
 	slow.Test(t)
-	if report, notices := try(t, Config{New: newViewstamped}, request{seed: flags.seed, effort: flags.effort / 5, shrink: true}); report+notices != "" {
+	if report, notices := try(t, Config{New: newViewstamped}, Request{Seed: flags.Seed, Effort: flags.Effort / 5, Shrink: true}); report+notices != "" {
 		t.Error(report, notices)
 	}
 }
@@ -82,13 +84,13 @@ func TestMistakesAreExplained(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := withTick("mine", test.tick)
-			report, _ := try(t, cfg, request{effort: 0.1})
+			report, _ := try(t, cfg, Request{Effort: 0.1})
 			if !regexp.MustCompile(test.want).MatchString(report) {
 				t.Fatalf("want %s in the report:\n%s", test.want, report)
 			}
 			_, command, _ := strings.Cut(report, "go test -run '^TestMine$' -simulation.replay=")
 			schedule, _, _ := strings.Cut(command, "\n")
-			again, _ := try(t, cfg, request{replay: schedule})
+			again, _ := try(t, cfg, Request{Replay: schedule})
 			if finding, _, _ := strings.Cut(report, "Found in"); !strings.HasPrefix(again, finding) {
 				t.Errorf("the report\n%s\nis repeated as\n%s", report, again)
 			}
@@ -106,10 +108,10 @@ func TestUnrepeatableAlgorithmIsStillChecked(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if report, notices := try(t, withTick("mine", tick), request{effort: 0.01}); report != "" || !strings.Contains(notices, "Replica.Rand") {
+			if report, notices := try(t, withTick("mine", tick), Request{Effort: 0.01}); report != "" || !strings.Contains(notices, "Replica.Rand") {
 				t.Errorf("want only a notice, got %q and the report %s", notices, report)
 			}
-			report, _ := try(t, withTick("mine", func(a *viewstamped) { tick(a); a.Log.Commit(a.end().index) }), request{effort: 0.1, shrink: true})
+			report, _ := try(t, withTick("mine", func(a *viewstamped) { tick(a); a.Log.Commit(a.end().index) }), Request{Effort: 0.1, Shrink: true})
 			if !strings.Contains(report, "Diagram:") || strings.Contains(report, "Repeat it") {
 				t.Errorf("want a report with a diagram and no command, got:\n%s", report)
 			}
@@ -125,7 +127,7 @@ func TestPageShowsTextAsText(t *testing.T) {
 		if a.backups != nil {
 			panic(markup)
 		}
-	}), request{effort: 0.1})
+	}), Request{Effort: 0.1})
 	_, path, _ := strings.Cut(report, "Diagram:   ")
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -146,13 +148,13 @@ func TestBadRequestsAreRefused(t *testing.T) {
 	good := Config{New: newViewstamped}
 	for want, test := range map[string]struct {
 		cfg Config
-		req request
+		req Request
 	}{
-		"is not set":               {Config{}, request{effort: 1}},
-		"result of replicated.New": {Config{New: func() consensus.Backend { return struct{ consensus.Backend }{} }}, request{effort: 1}},
-		"Config.Options":           {Config{New: newViewstamped, Options: []byte(`{"unknown": 1}`)}, request{effort: 1}},
-		"positive factor":          {good, request{effort: 0}},
-		"copy the whole command":   {good, request{replay: "AAAA"}},
+		"is not set":               {Config{}, Request{Effort: 1}},
+		"result of replicated.New": {Config{New: func() consensus.Backend { return struct{ consensus.Backend }{} }}, Request{Effort: 1}},
+		"refuses its options":      {Config{New: newViewstamped, Options: []byte(`{"unknown": 1}`)}, Request{Effort: 1}},
+		"positive factor":          {good, Request{Effort: 0}},
+		"copy the whole command":   {good, Request{Replay: "AAAA"}},
 	} {
 		if report, _ := try(t, test.cfg, test.req); !strings.Contains(report, want) {
 			t.Errorf("got %q, want an error with %q", report, want)

@@ -42,6 +42,9 @@ func (s *subject) run(plan schedule, t *trace) *world {
 		w.network.links[n].dice = newDice(plan.seed, eventArrival, uint8(n))
 	}
 	w.play()
+	for id := range w.where((*replica).isUp).all() {
+		w.replicas[id].process.Close()
+	}
 	return w
 }
 

@@ -79,6 +79,8 @@ type Replica interface {
 
 	// Turn handles the inputs and reports whether another turn is due. It panics if the algorithm does.
 	Turn(ticked bool) (again bool)
+	// Close tells the algorithm that no turn follows. The methods below still work.
+	Close()
 
 	State() State
 	// Entry returns an entry of the log, which need not be written yet.
