@@ -45,6 +45,7 @@ consensus:
   external:
     path: "" # The executable, unless consensus/backend is its path.
     sha256: "" # Its checksum. An executable with a different one is not started.
+    lines: false # It is an algorithm or a store's driver that speaks lines of JSON, and not gRPC.
     args: [] # Its arguments, as a list.
     env: {} # Additional environment variables.
   backends: {} # Backends by name, each with its own external, options, peer and topics. A built-in backend needs no entry.

@@ -27,6 +27,8 @@ type Options struct {
 	// ExternalArgs and ExternalEnv are its arguments and variables.
 	ExternalArgs []string
 	ExternalEnv  map[string]string
+	// ExternalLines means that it speaks lines of JSON.
+	ExternalLines bool
 	// BackendOptions are the backend's own settings.
 	BackendOptions map[string]any
 	// StartTimeout is how long a plugin may take to start; 0: the default.

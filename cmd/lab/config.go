@@ -17,7 +17,7 @@ func (n *Node) writeConfig() error {
 	brokers, rafts := n.cluster.peers(n.ID)
 	consensus := map[string]any{"backend": n.backend}
 	if path := n.cluster.External; path != "" {
-		external, err := Section{Path: path, Args: n.cluster.ExternalArgs, Env: n.cluster.ExternalEnv}.external()
+		external, err := Section{Path: path, Lines: n.cluster.ExternalLines, Args: n.cluster.ExternalArgs, Env: n.cluster.ExternalEnv}.external()
 		if err != nil {
 			return fmt.Errorf("write the config of node %d: %w", n.ID, err)
 		}

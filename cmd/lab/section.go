@@ -13,6 +13,7 @@ import (
 type Section struct {
 	Path    string // the plugin's executable
 	SHA256  string // empty: the checksum of Path
+	Lines   bool   // it speaks lines of JSON
 	Args    []string
 	Env     map[string]string
 	Options map[string]any
@@ -30,6 +31,9 @@ func (s Section) external() (map[string]any, error) {
 		s.SHA256 = fmt.Sprintf("%x", sha256.Sum256(content))
 	}
 	external := map[string]any{"path": s.Path, "sha256": s.SHA256}
+	if s.Lines {
+		external["lines"] = true
+	}
 	if len(s.Args) > 0 {
 		external["args"] = s.Args
 	}

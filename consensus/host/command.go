@@ -25,14 +25,23 @@ var inheritedEnv = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", 
 // program returns what to run. The plugin creates its socket in socketDir.
 func (s Spec) program(socketDir string, log *slog.Logger) (child.Program, error) {
 	env := s.environment(socketDir, log)
-	if s.Name == External {
+	if s.Name == External && !s.Lines {
 		return child.Program{Path: s.Path, Args: append([]string{s.Path}, s.Args...), Env: env}, nil
 	}
 	self, err := child.Self()
 	if err != nil {
 		return child.Program{}, fmt.Errorf("find this executable: %w", err)
 	}
-	return child.Program{Path: self, Args: []string{os.Args[0], "plugin", "serve", s.Name}, Env: env}, nil
+	args := []string{"plugin", "serve", s.Name}
+	if s.Name == External {
+		args = BridgeArgs(s.Path, s.Args)
+	}
+	return child.Program{Path: self, Args: append([]string{os.Args[0]}, args...), Env: env}, nil
+}
+
+// BridgeArgs returns the arguments with which the current executable runs a program that speaks lines.
+func BridgeArgs(path string, args []string) []string {
+	return append([]string{"plugin", "bridge", path}, args...)
 }
 
 func inherited() []string {
@@ -45,14 +54,19 @@ func inherited() []string {
 	return env
 }
 
-// environment builds the plugin's environment. The last value of a variable wins, so Env cannot override those that the
-// SDK relies on.
-func (s Spec) environment(socketDir string, log *slog.Logger) []string {
+// Environment returns the variables that the plugin inherits, and those of Env.
+func (s Spec) Environment() []string {
 	env := inherited()
 	for key, v := range s.Env {
 		env = append(env, key+"="+v)
 	}
-	env = append(append(env, "PLUGIN_MIN_PORT=10000", "PLUGIN_MAX_PORT=25000"), Greeting(socketDir)...) // go-plugin's defaults
+	return env
+}
+
+// environment builds the plugin's environment. The last value of a variable wins, so Env cannot override those that the
+// SDK relies on.
+func (s Spec) environment(socketDir string, log *slog.Logger) []string {
+	env := append(append(s.Environment(), "PLUGIN_MIN_PORT=10000", "PLUGIN_MAX_PORT=25000"), Greeting(socketDir)...) // go-plugin's defaults
 	if log.Enabled(context.Background(), slog.LevelDebug) {
 		env = append(env, sdk.LogLevelKey+"="+slog.LevelDebug.String())
 	}

@@ -91,7 +91,9 @@ func (p *process) start(spec Spec, b *build, log *slog.Logger) error {
 		Program: program, Files: []*os.File{read}, Stdout: p.stdout, Stderr: p.stderr,
 		Alone: spec.Name != External, Check: func() error { return b.unchanged(spec) },
 	}
-	b.pin(&c, p.sockets)
+	if !spec.Lines { // the bridge opens the file by its path, as an interpreter does
+		b.pin(&c, p.sockets)
+	}
 	withTimerSlack(func() { p.Process, err = child.Start(c) })
 	if err != nil {
 		return errors.Join(err, write.Close())

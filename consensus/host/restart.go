@@ -77,6 +77,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 	spec := h.latest.Load().spec
 	if !spec.sameProgram(fresh) || h.tried.outdated || b.looping() {
 		spec.Path, spec.SHA256, spec.Args, spec.Env = fresh.Path, fresh.SHA256, fresh.Args, fresh.Env
+		spec.Lines = fresh.Lines
 		spec.Start.Options = fresh.Start.Options
 	}
 	if !spec.sameProgram(h.tried.spec) { // the crashes were another build's
@@ -97,7 +98,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 }
 
 func (s Spec) sameProgram(other Spec) bool {
-	return s.Path == other.Path && s.SHA256 == other.SHA256 && slices.Equal(s.Args, other.Args) && maps.Equal(s.Env, other.Env)
+	return s.Path == other.Path && s.SHA256 == other.SHA256 && s.Lines == other.Lines && slices.Equal(s.Args, other.Args) && maps.Equal(s.Env, other.Env)
 }
 
 // pause waits out the back-off, or until the configuration or the plugin's file changes; false means that ctx ended.

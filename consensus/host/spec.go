@@ -25,6 +25,9 @@ type Spec struct {
 	SHA256 string
 	// Args are an external backend's arguments.
 	Args []string
+	// Lines means that Path speaks lines of JSON instead of gRPC. The current executable is then run as its bridge, with
+	// [BridgeArgs], and must call Serve of package lines.
+	Lines bool
 	// Label names an external backend in the log, where several may run. Empty means Name.
 	Label string
 	// Key is the setting that holds Path and SHA256, for error messages. Empty means consensus/external.

@@ -99,7 +99,8 @@ func (p *process) endedEarly(s Spec) *attemptError {
 	case said(badSyntax):
 		return s.incurable("correct the script, or run it with the interpreter that it was written for", "%s", problem)
 	case code == consensus.ExitOK:
-		return s.incurable("check that path and args in "+s.Key+" start a plugin, which prints a handshake line and keeps running", "%s", problem)
+		return s.incurable("check that path and args in "+s.Key+" start a plugin, which prints a handshake line and keeps running; "+
+			"a program that speaks lines of JSON needs --lines, or lines: true there", "%s", problem)
 	case p.diedOf(syscall.SIGILL), said("can only be run on .* processors"):
 		return s.incurable("install a build for this machine's processor", "%s", problem)
 	}
@@ -116,6 +117,10 @@ func (p *process) printedInstead() string {
 
 // silent explains why a process that still runs has not completed its handshake line.
 func (p *process) silent(s Spec) *attemptError {
+	if s.Lines {
+		return s.curable("end each answer with a newline and flush it, or raise "+startTimeoutKey+" if it is just slow",
+			"did not answer the request hello within %s", s.Supervision.StartTimeout)
+	}
 	if begun := p.stdout.greeting().handshake; begun != "" {
 		return s.incurable("end the handshake line with a newline", "printed %.200q without ending the line", begun)
 	}

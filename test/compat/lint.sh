@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-venv=bin/python-lint script="tools/docs test/compat/testdata/clients/shares.py test/compat/testdata/clients/flood.py test/compat/testdata/clients/decode.py test/console/testdata/serialize.py test/network/testdata/traffic.py test/compat/testdata/fixtures"
+venv=bin/python-lint script="plugins/examples/lines tools/docs test/compat/testdata/clients/shares.py test/compat/testdata/clients/flood.py test/compat/testdata/clients/decode.py test/console/testdata/serialize.py test/network/testdata/traffic.py test/compat/testdata/fixtures"
 [ -x $venv/bin/python ] || python3 -m venv $venv
 $venv/bin/python -m pip install -q --disable-pip-version-check --no-compile 'confluent-kafka[avro,json,protobuf]==2.16.2' types-Markdown==3.11.5.20261229 types-protobuf==7.37.0.20261227 pytest==9.2.0 ruff==0.17.9 mypy==2.5.0
 $venv/bin/python -m ruff check --no-cache --line-length 120 --select E,F,I,B,UP,ANN $script

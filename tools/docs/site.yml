@@ -43,6 +43,7 @@ nav:
       - Write a plugin:
           - Start here: plugins/README.md
           - "Tutorial: a backend on PostgreSQL": plugins/tutorial.md
+          - Any language, in lines of JSON: plugins/lines.md
           - Use an external store: plugins/stores.md
           - Wrap a library: plugins/libraries.md
           - Other algorithms: plugins/algorithms.md

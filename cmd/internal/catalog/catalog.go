@@ -79,7 +79,11 @@ func Describe(ctx context.Context, l Launch) (Plugin, error) {
 
 // doctorAdvice names the command that examines the same launch.
 func (l Launch) doctorAdvice() string {
-	advice := `"quorate plugin doctor ` + cli.ShellWord(l.Backend) + `"`
+	command := "quorate plugin doctor " + cli.ShellWord(l.Backend)
+	if l.Lines {
+		command += " --lines"
+	}
+	advice := `"` + command + `"`
 	if len(l.Args)+len(l.Env) > 0 {
 		advice += " with the same --config, --args and --env"
 	}

@@ -103,6 +103,9 @@ func (f *Flags) Words(secrets ...host.Secrets) (words []string, _ error) {
 	if f.File != "" {
 		words = append(words, "--config", f.File)
 	}
+	if f.Given.Lines {
+		words = append(words, "--lines")
+	}
 	if len(f.args) > 0 {
 		words = append(words, "--args", configs.QuotedList(f.Given.Args))
 	}

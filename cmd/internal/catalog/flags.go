@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,6 +31,12 @@ type Flags struct {
 
 // Register adds the flags to a command.
 func (f *Flags) Register(cmd *cobra.Command) {
+	f.RegisterSettings(cmd)
+	cmd.Flags().BoolVar(&f.Given.Lines, "lines", false, "the plugin is an algorithm or a store's driver that speaks lines of JSON")
+}
+
+// RegisterSettings is Register for a command that takes only one kind of plugin, and so has no --lines.
+func (f *Flags) RegisterSettings(cmd *cobra.Command) {
 	set := cmd.Flags()
 	set.StringArrayVar(&f.args, "args", nil, "the plugin's `arguments`, between commas or as a list, [\"a\", \"b,c\"]; may be repeated")
 	set.StringArrayVar(&f.env, "env", nil, "`name=value` for the plugin's environment; may be repeated")
@@ -99,12 +106,14 @@ func (f *Flags) Single(cmd *cobra.Command, args []string) (Launch, error) {
 }
 
 // OneOfSeveral returns a launch for a command that runs plugins beside built-in backends. Only the config file applies to
-// the latter.
+// the latter. A path that ends with ":lines" means --lines for that plugin alone.
 func (f *Flags) OneOfSeveral(ctx context.Context, backend string) (Launch, error) {
+	backend, lines := strings.CutSuffix(backend, ":lines")
 	l, err := f.fromFile(ctx, backend)
 	if err != nil || l.IsBuiltIn() {
 		return l, err
 	}
+	l.Lines = l.Lines || lines
 	return f.override(l), nil
 }
 
@@ -130,6 +139,7 @@ func (f *Flags) fromFile(ctx context.Context, name string) (l Launch, err error)
 
 // override lets the flags win over the config file.
 func (f *Flags) override(l Launch) Launch {
+	l.Lines = l.Lines || f.Given.Lines
 	l.SHA256 = cmp.Or(f.Given.SHA256, l.SHA256)
 	if len(f.args)+len(f.Given.Args) > 0 {
 		l.Args = f.Given.Args

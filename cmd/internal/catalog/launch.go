@@ -17,6 +17,7 @@ import (
 type Launch struct {
 	Backend string // a built-in name, or the path of an executable
 	SHA256  string // empty: not checked
+	Lines   bool   // it speaks lines of JSON
 	Args    []string
 	Env     map[string]string
 	// Options may hold secrets. ShownOptions masks them.
@@ -39,7 +40,7 @@ func Configured(cfg configs.Config, name string) Launch {
 		x.Path = "./" + x.Path
 	}
 	return Launch{
-		Backend: x.Path, SHA256: x.SHA256, Args: x.Args, Env: x.Env, StartTimeout: cfg.Consensus.Supervision.StartTimeout,
+		Backend: x.Path, SHA256: x.SHA256, Lines: x.Lines, Args: x.Args, Env: x.Env, StartTimeout: cfg.Consensus.Supervision.StartTimeout,
 		key: configs.ExternalKey(name), pathKey: cfg.PathKey(name),
 	}
 }
@@ -82,6 +83,7 @@ func (l Launch) Spec() (spec host.Spec, err error) {
 	}
 	if !l.IsBuiltIn() {
 		spec.Name, spec.SHA256, spec.Args, spec.Key, spec.PathKey = host.External, l.SHA256, l.Args, l.key, l.pathKey
+		spec.Lines = l.Lines
 		spec.Path, err = Path(l.Backend)
 	}
 	return spec, err

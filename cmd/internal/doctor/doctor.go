@@ -22,6 +22,7 @@ import (
 type Plugin struct {
 	Path    string // path to the executable
 	SHA256  string // expected checksum in hexadecimal; empty: not checked
+	Lines   bool   // it speaks lines of JSON, so its bridge is started
 	Args    []string
 	Env     map[string]string
 	Timeout time.Duration // for the handshake line; 10 s if zero
@@ -153,7 +154,7 @@ func notStarted(check string, err error) Finding {
 func (e *examination) asBroker(ctx context.Context, seen Finding) Finding {
 	e.end()
 	p := e.plugin
-	spec := host.Spec{Name: host.External, Path: p.Path, Args: p.Args, Env: p.Env, RunDir: e.dir, Supervision: host.DefaultSupervision()}
+	spec := host.Spec{Name: host.External, Path: p.Path, Lines: p.Lines, Args: p.Args, Env: p.Env, RunDir: e.dir, Supervision: host.DefaultSupervision()}
 	spec.Key, spec.PathKey, spec.Supervision.StartTimeout = p.Key, p.PathKey, p.Timeout
 	_, _, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	why, ok := errors.AsType[*host.StartError](err)
@@ -225,6 +226,9 @@ func (e *examination) handshake(ctx context.Context) (Finding, error) {
 
 // noLine explains why there is no handshake line.
 func (e *examination) noLine(ctx context.Context, inTime bool) Finding {
+	if e.plugin.Lines { // the bridge prints the line once the program has answered hello
+		return e.asBroker(ctx, bad(checkHandshake, "correct its answer to hello", "its bridge does not start%s", e.running.lastStderrLine()))
+	}
 	if !inTime {
 		return bad(checkHandshake, "print the line with a newline, and flush it, as soon as the socket listens; slow work, such as recovery, belongs in Start",
 			"it prints nothing on stdout within %v; the broker gives up after consensus/supervision/start_timeout", e.plugin.Timeout)

@@ -29,6 +29,14 @@ type process struct {
 // startProcess starts the plugin as a broker does, with a minimal environment. It adds the cookie and the certificate
 // if a host is given.
 func startProcess(p Plugin, dir string, id *host.Identity) (*process, error) {
+	command := append([]string{p.Path}, p.Args...)
+	if p.Lines {
+		self, err := os.Executable()
+		if err != nil {
+			return nil, err
+		}
+		command = append([]string{self}, host.BridgeArgs(p.Path, p.Args)...)
+	}
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -45,7 +53,7 @@ func startProcess(p Plugin, dir string, id *host.Identity) (*process, error) {
 	out := &process{pipe: write, lines: make(chan string, 1)}
 	stdout, written := io.Pipe()
 	go out.read(stdout)
-	if out.raw, err = host.StartRaw(append([]string{p.Path}, p.Args...), env, read, written, &out.stderr); err != nil {
+	if out.raw, err = host.StartRaw(command, env, read, written, &out.stderr); err != nil {
 		return nil, errors.Join(err, write.Close(), written.Close())
 	}
 	return out, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/consensus/lines"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
@@ -23,11 +24,14 @@ var Backends = map[string]func() consensus.Backend{
 	"hashicorp-raft": hashicorpraft.New,
 }
 
-// ServeIfPlugin calls ServePlugin if args are `plugin serve NAME`. Call it before anything else in the process, so that
-// a plugin starts fast and prints nothing.
+// ServeIfPlugin becomes a plugin if args are `plugin serve NAME`, or those of host.BridgeArgs. Call it before anything
+// else in the process, so that a plugin starts fast and prints nothing.
 func ServeIfPlugin(args []string) {
 	if len(args) == 3 && args[0] == "plugin" && args[1] == "serve" {
 		ServePlugin(args[2])
+	}
+	if len(args) >= 3 && args[0] == "plugin" && args[1] == "bridge" {
+		lines.Serve(args[2], args[3:])
 	}
 }
 

@@ -31,6 +31,9 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 		return
 	}
 	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", spec.Path, certifiedLevel, filepath.Dir(spec.Path))
+	if spec.Lines {
+		advice += " --lines"
+	}
 	path := certificate.Path(spec.Path, backend)
 	var c struct {
 		Level            int

@@ -35,6 +35,7 @@ func (r *run) clusterOptions(v visit, name string) lab.Options {
 	if contender.Path != "" {
 		options.Backend, options.External = "external", contender.Path
 		options.ExternalArgs, options.ExternalEnv = contender.launch.Args, contender.launch.Env
+		options.ExternalLines = contender.launch.Lines
 		options.WorkDir = "." // arguments and options may hold relative paths
 	}
 	if contender.onStore() {
@@ -150,7 +151,12 @@ func (r *run) usageByRole(v visit, nodes ...*lab.Node) (_ map[string]usage, err 
 	}
 	used := map[string]usage{}
 	for role := range pids {
-		if used[role], err = usageOf(pids[role]); err != nil {
+		if role == "broker" {
+			used[role], err = usageOf(nil, pids[role]...)
+		} else {
+			used[role], err = usageOf(pids[role])
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -122,6 +122,7 @@ func (g *group) add(ctx context.Context, s Source, c Contender, start consensus.
 	spec := host.Spec{Name: c.Backend, RunDir: filepath.Dir(start.DataDir), Start: start, Groups: groups, Supervision: c.launch.Supervision()}
 	if c.Path != "" {
 		spec.Name, spec.Path, spec.Args, spec.Env = host.External, c.Path, c.launch.Args, c.launch.Env
+		spec.Lines = c.launch.Lines
 	}
 	h, err := host.Launch(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {

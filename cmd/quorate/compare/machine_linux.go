@@ -5,11 +5,13 @@ package compare
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/consensus/consensustest/links"
 )
 
 // measuresUsage reports whether usageOf works on this system.
@@ -70,25 +72,40 @@ func readProcessors() (p processors, err error) {
 	return p, nil
 }
 
-// usageOf adds up the usage of the given processes.
-func usageOf(pids []int) (sum usage, err error) {
-	for _, pid := range pids {
-		cpu, err := lab.CPUTime(pid)
-		if err != nil {
+// usageOf adds up the usage of plugins with all their descendants, and of brokers alone.
+func usageOf(plugins []int, brokers ...int) (sum usage, err error) {
+	for _, pid := range slices.Concat(plugins, brokers) {
+		if err := sum.addProcess(pid); err != nil {
 			return sum, err
 		}
-		sum.cpu += cpu
-		memory, err := labelled(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Pss:")
-		if err != nil {
-			return sum, err
+	}
+	for parents := slices.Clone(plugins); len(parents) > 0; parents = parents[1:] {
+		for _, pid := range links.Children(parents[0]) {
+			if sum.addProcess(pid) == nil { // a plugin's helper may end at any time
+				parents = append(parents, pid)
+			}
 		}
-		written, err := labelled(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
-		if err != nil {
-			return sum, err
-		}
-		sum.memory, sum.written = sum.memory+memory<<10, sum.written+written
 	}
 	return sum, nil
+}
+
+func (u *usage) addProcess(pid int) error {
+	cpu, err := lab.CPUTime(pid)
+	if err != nil {
+		return err
+	}
+	memory, err := labelled(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Pss:")
+	if err != nil {
+		return err
+	}
+	written, err := labelled(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
+	if err != nil {
+		return err
+	}
+	u.cpu += cpu
+	u.memory += memory << 10
+	u.written += written
+	return nil
 }
 
 // labelled returns the number after a label at the beginning of a line.

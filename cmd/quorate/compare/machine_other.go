@@ -7,7 +7,7 @@ import "golang.org/x/sys/unix"
 // measuresUsage reports whether usageOf works on this system.
 const measuresUsage = false
 
-func usageOf([]int) (usage, error) { return usage{}, nil }
+func usageOf([]int, ...int) (usage, error) { return usage{}, nil }
 
 func readProcessors() (processors, error) { return processors{}, nil }
 

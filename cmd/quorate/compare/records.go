@@ -220,15 +220,16 @@ func (b *testbed) measureFullSpeed(ctx context.Context, s *workload.Stream) erro
 	if _, err := s.FullSpeed(ctx, streamWarmup); err != nil {
 		return err
 	}
-	var pids []int
+	var pids, brokers []int
 	for _, n := range b.cluster.Nodes() {
 		plugins, err := n.PluginPIDs()
 		if err != nil {
 			return err
 		}
-		pids = append(append(pids, plugins...), n.PID())
+		pids = append(pids, plugins...)
+		brokers = append(brokers, n.PID())
 	}
-	before, err := usageOf(pids)
+	before, err := usageOf(pids, brokers...)
 	if err != nil {
 		return err
 	}
@@ -236,7 +237,7 @@ func (b *testbed) measureFullSpeed(ctx context.Context, s *workload.Stream) erro
 	if err != nil {
 		return err
 	}
-	after, err := usageOf(pids)
+	after, err := usageOf(pids, brokers...)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type backend struct {
 }
 
 func (b backend) section() lab.Section {
-	return lab.Section{Path: b.path, Args: b.launch.Args, Env: b.launch.Env, Options: b.launch.Options, OwnTopicsPort: true}
+	return lab.Section{Path: b.path, Lines: b.launch.Lines, Args: b.launch.Args, Env: b.launch.Env, Options: b.launch.Options, OwnTopicsPort: true}
 }
 
 // builtInOptions returns what --config sets for the built-in backends. They share one section, in which first wins.

@@ -39,6 +39,7 @@ func newDoctor() *cobra.Command {
 			return err
 		}
 		p.Path, p.SHA256, p.Args, p.Env = launch.Backend, launch.SHA256, launch.Args, launch.Env
+		p.Lines = launch.Lines
 		p.Key, p.PathKey = launch.Keys()
 		launch.SHA256 = "" // a wrong one is a finding of its own
 		if !cmd.Flags().Changed("timeout") {
@@ -75,7 +76,7 @@ func asExecutable(l catalog.Launch, configured bool) (_ catalog.Launch, err erro
 	if path, missing := catalog.Path(l.Backend); missing == nil && (!configured || !l.IsBuiltIn()) {
 		l.Backend = path
 	} else if l.IsBuiltIn() {
-		l.Args = []string{"plugin", "serve", l.Backend}
+		l.Args, l.Lines = []string{"plugin", "serve", l.Backend}, false
 		l.Backend, err = os.Executable()
 	}
 	return l, err

@@ -134,6 +134,9 @@ func configSection(p catalog.Plugin, l catalog.Launch) (string, error) {
 		indent = "      "
 		section = fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
 			"  backends:\n    %[1]s:\n      external:\n        path: %[2]q\n        sha256: %[3]s\n", sectionName(p.Name), p.Source, p.SHA256)
+		if l.Lines {
+			section += "        lines: true\n"
+		}
 		if len(l.Args) > 0 {
 			section += fmt.Sprintf("        args: %s\n", configs.QuotedList(l.Args))
 		}

@@ -10,7 +10,7 @@ import (
 
 // NewCommand returns `quorate plugin`.
 func NewCommand() *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "plugin", Short: "Work with consensus plugins: the built-in ones and your own"}, newInfo(), newList(), newDoctor(), newScaffold(), newUpdateSDK(), newRun(), newVerify(), &cobra.Command{
+	return cli.Parent(&cobra.Command{Use: "plugin", Short: "Work with consensus plugins: the built-in ones and your own"}, newInfo(), newList(), newDoctor(), newScaffold(), newUpdateSDK(), newRun(), newSimulate(), newTestStore(), newVerify(), &cobra.Command{
 		Use:       "serve NAME",
 		Short:     "Run a built-in consensus backend; started by the broker, not by users",
 		Args:      cli.Arguments(1, 1),

@@ -36,7 +36,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 	}
 	f := cmd.Flags()
 	f.IntVar(&cfg.Nodes, "nodes", 0, "number of nodes; 0: three, or one for a backend with a single replica")
-	flags.Register(cmd)
+	flags.RegisterSettings(cmd)
 	f.StringVar(&cfg.LogLevel, "log-level", "info", "log level of nodes and plugins: debug, info, warn, error")
 	f.BoolVar(&cfg.Fresh, "fresh", false, "start every build without data")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

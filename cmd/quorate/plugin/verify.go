@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/consensus/lines"
 	"github.com/quorate/quorate/core/node/outfile"
 )
 
@@ -123,10 +124,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 		return err
 	}
 	v.options.Backend, front.Plugin.Start.Options = front.Plugin.Start.Options, nil // each case passes its own
-	sum, err := checksum.File(path)
-	if err == nil && launch.SHA256 != "" && !strings.EqualFold(sum, launch.SHA256) {
-		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, launch.SHA256)
-	}
+	sum, err := checkedSum(path, launch.SHA256)
 	if err != nil {
 		return err
 	}
@@ -147,7 +145,16 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 			return fmt.Errorf("--certificate: %w", err)
 		}
 	}
-	return v.judge(cmd, out, front, verifyTarget{path, sum})
+	return v.judge(cmd, out, front, verifyTarget{path, sum, front.Plugin.Lines})
+}
+
+// checkedSum returns the checksum of a file, which must be want unless that is empty.
+func checkedSum(path, want string) (string, error) {
+	sum, err := checksum.File(path)
+	if err == nil && want != "" && !strings.EqualFold(sum, want) {
+		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, want)
+	}
+	return sum, err
 }
 
 // checkOnly refuses an --only that selects nothing. Beside another, it would pass for a case that has run.
@@ -168,7 +175,10 @@ func checkOnly(o kit.Options) error {
 }
 
 // verifyTarget is the executable under test.
-type verifyTarget struct{ path, sha256 string }
+type verifyTarget struct {
+	path, sha256 string
+	lines        bool
+}
 
 // earlier returns a copy of front that runs the executable given by --previous.
 func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
@@ -275,6 +285,9 @@ func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *
 	c, err := report.Certificate()
 	if err != nil {
 		return fmt.Errorf("no certificate: %w", err)
+	}
+	if what.lines {
+		c.Bridge = fmt.Sprintf("quorate %s, format %d", cli.Version(), lines.Format)
 	}
 	path := certificateIn(v.certificate, what.path, c.Backend)
 	if err := writeCertificate(cmd, path, c); err != nil {

@@ -22,7 +22,7 @@ const stopGrace = 10 * time.Second
 // Binary is the front for real plugins: every replica is a process behind the
 // real handshake, in any language.
 type Binary struct {
-	// Plugin specifies what to run. Only Name, Path, SHA256, Args, Env and Supervision are used.
+	// Plugin specifies what to run. Only Name, Path, SHA256, Args, Lines, Env and Supervision are used.
 	Plugin host.Spec
 	// Executable is run with "plugin serve NAME" for a built-in backend. It defaults to the current program.
 	Executable string
@@ -98,6 +98,7 @@ func (b Binary) behindGate(s host.Spec) (host.Spec, *syncgate.Gate, error) {
 		return s, nil, err
 	}
 	s.Name, s.Path, s.SHA256, s.Args = host.External, b.Gatekeeper, "", gate.Args(path, args...)
+	s.Lines = false // args start the bridge
 	return s, gate, nil
 }
 
@@ -132,12 +133,15 @@ func (b Binary) command(ctx context.Context, env ...string) (*exec.Cmd, error) {
 
 // executable returns the program that s names, and its arguments.
 func executable(s host.Spec) (path string, args []string, err error) {
-	if s.Name == host.External {
+	if s.Name == host.External && !s.Lines {
 		return s.Path, s.Args, nil
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return "", nil, fmt.Errorf("find this program: %w", err)
+	}
+	if s.Name == host.External {
+		return self, host.BridgeArgs(s.Path, s.Args), nil
 	}
 	return self, []string{"plugin", "serve", s.Name}, nil
 }

@@ -23,6 +23,8 @@ type Certificate struct {
 	Quick    bool   `json:"quick"`
 	Seed     uint64 `json:"seed"`
 	Date     string `json:"date"` // RFC 3339
+	// Bridge names the release and the format that ran a program which speaks lines. SHA256 covers only that program.
+	Bridge string `json:"bridge,omitempty"`
 	// KitVersion is the Version of the kit that wrote the certificate. It is 0 in those of version 1.
 	KitVersion int `json:"kit_version,omitempty"`
 	// Durability is "judged", or the reason why it was not. It is empty in certificates from earlier versions, which

@@ -40,6 +40,7 @@ type definition struct {
 type executable struct {
 	Path   string            `json:"path"`
 	SHA256 string            `json:"sha256"`
+	Lines  bool              `json:"lines,omitempty"`
 	Args   []string          `json:"args,omitempty"`
 	Env    map[string]string `json:"env,omitempty"`
 }
@@ -54,7 +55,7 @@ type tlsFiles struct {
 }
 
 func (e executable) equal(other executable) bool {
-	return e.Path == other.Path && e.SHA256 == other.SHA256 && slices.Equal(e.Args, other.Args) && maps.Equal(e.Env, other.Env)
+	return e.Path == other.Path && e.SHA256 == other.SHA256 && e.Lines == other.Lines && slices.Equal(e.Args, other.Args) && maps.Equal(e.Env, other.Env)
 }
 
 // section returns d as the config file would have it.

@@ -53,6 +53,7 @@ func processSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	if !configs.IsBuiltIn(d.Backend) {
 		spec.Name, spec.Key, spec.PathKey = host.External, configs.ExternalKey(d.Backend), cfg.PathKey(d.Backend)
 		spec.Path, spec.SHA256, spec.Args, spec.Env = d.External.Path, d.External.SHA256, d.External.Args, d.External.Env
+		spec.Lines = d.External.Lines
 	}
 	if len(d.Options) == 0 {
 		return spec, nil

@@ -124,6 +124,7 @@ type TopicsPeer struct {
 type External struct {
 	Path   string            `koanf:"path"   kind:"path" doc:"The executable, unless consensus/backend is its path."`
 	SHA256 string            `koanf:"sha256" kind:"sha256" doc:"Its checksum. An executable with a different one is not started."`
+	Lines  bool              `koanf:"lines"  kind:"bool" doc:"It is an algorithm or a store's driver that speaks lines of JSON, and not gRPC."`
 	Args   []string          `koanf:"args"   kind:"list" doc:"Its arguments, as a list."`
 	Env    map[string]string `koanf:"env"    kind:"text" doc:"Additional environment variables."`
 }

@@ -16,6 +16,7 @@ var flagKeys = []struct{ name, key string }{
 	{"rack", "node/rack"},
 	{"data-dir", "node/data_dir"},
 	{"backend", "consensus/backend"},
+	{"lines", "consensus/external/lines"},
 	{"admin-bind", "admin/bind"},
 	{"log-level", "log/level"},
 	{"log-format", "log/format"},
@@ -25,6 +26,10 @@ var flagKeys = []struct{ name, key string }{
 // nothing.
 func AddFlags(fs *pflag.FlagSet) {
 	for _, f := range flagKeys {
+		if f.name == "lines" {
+			fs.Bool(f.name, false, "The plugin at the path in --backend speaks lines of JSON. ("+f.key+")")
+			continue
+		}
 		fs.String(f.name, "", schema.find(f.key).doc+" ("+f.key+")")
 	}
 	fs.StringArray(setFlag, nil, "set any key, as `KEY=VALUE`; may be repeated")

@@ -1,0 +1,69 @@
+package plugin
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/consensus/lines"
+	"github.com/quorate/quorate/consensus/sdk/replicated/simulation"
+)
+
+func newSimulate() *cobra.Command {
+	var flags catalog.Flags
+	var req simulation.Request
+	cmd := &cobra.Command{
+		Use:   "simulate PATH",
+		Short: "Run an algorithm that speaks lines of JSON under simulated faults",
+		Long: `Run an algorithm that speaks lines of JSON under simulated faults.
+
+Messages are lost and late, and replicas pause and crash. If the algorithm breaks a rule,
+the command shrinks the schedule, explains it, draws it, and exits with 1. The same seed
+gives the same verdict on every machine. An algorithm in Go is simulated by its go test.`,
+		Example: "  quorate plugin simulate ./raft.py --effort 0.01",
+		Args:    flags.Arguments(1),
+	}
+	f := cmd.Flags()
+	f.Uint64Var(&req.Seed, "seed", 1, "`number` that chooses the schedules")
+	f.Float64Var(&req.Effort, "effort", 1, "`factor` for the amount of work; 1 takes Python a few minutes")
+	f.BoolVar(&req.Shrink, "shrink", true, "simplify the schedule of a failure")
+	f.StringVar(&req.Replay, "replay", "", "run only this `schedule`, which a failure has printed")
+	f.StringVar(&req.Out, "diagrams", "", "`directory` for the diagram of a failure (default: the one for temporary files)")
+	flags.RegisterSettings(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !(req.Effort > 0) {
+			return cli.Usagef("--effort is %v, but must be positive", req.Effort)
+		}
+		program, options, err := startProgram(cmd, args, &flags, lines.KindAlgorithm)
+		if err != nil {
+			return err
+		}
+		defer program.Close()
+		shown, err := flags.Words(host.SecretsOf(program.Backend().Describe().ConfigSchema))
+		if err != nil {
+			return err
+		}
+		words := append([]string{"quorate", "plugin", "simulate", flags.Given.Backend}, shown...)
+		req.Repeat = strings.Join(catalog.ShellWords(words), " ") + " --replay="
+		req.Log, req.Notices = cmd.ErrOrStderr(), cmd.ErrOrStderr()
+
+		out := cmd.OutOrStdout()
+		fmt.Fprintf(out, "simulating %s\n", program.Name())
+		summary, err := simulation.Simulate(cmd.Context(), simulation.Config{New: program.Backend, Options: options}, req)
+		if report, ok := errors.AsType[simulation.Report](err); ok {
+			fmt.Fprintln(out, report)
+			return cli.Exit(cli.ExitFailure, nil)
+		}
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(out, summary)
+		return err
+	}
+	return cmd
+}

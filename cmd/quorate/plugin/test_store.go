@@ -1,0 +1,53 @@
+package plugin
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/consensus/consensustest/storetest"
+	"github.com/quorate/quorate/consensus/lines"
+)
+
+func newTestStore() *cobra.Command {
+	var flags catalog.Flags
+	cmd := &cobra.Command{
+		Use:   "test-store PATH",
+		Short: "Check the four methods of a store's driver that speaks lines of JSON",
+		Long: `Check the four methods of a store's driver that speaks lines of JSON.
+
+It needs the real store, in which it writes and deletes keys that begin with "storetest-".
+Two checks need the store's TCP address in the options. It cannot see whether a write is
+durable. A driver in Go is checked by its go test.`,
+		Example: `  quorate plugin test-store ./store.py --options '{"path": "logs.db"}'`,
+		Args:    flags.Arguments(1),
+	}
+	flags.RegisterSettings(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		program, options, err := startProgram(cmd, args, &flags, lines.KindStore)
+		if err != nil {
+			return err
+		}
+		defer program.Close()
+		out, broken := cmd.OutOrStdout(), false
+		err = storetest.Check(cmd.Context(), program.Driver(), cmp.Or(string(options), "{}"), func(r storetest.Result) {
+			switch {
+			case r.Err == nil:
+				fmt.Fprintf(out, "ok       %s\n", r.Promise)
+			case r.Skipped:
+				fmt.Fprintf(out, "skipped  %s: %v\n", r.Promise, r.Err)
+			default:
+				broken = true
+				fmt.Fprintf(out, "FAILED   %s: %v\n", r.Promise, r.Err)
+			}
+		})
+		if err == nil && broken {
+			return cli.Exit(cli.ExitFailure, nil)
+		}
+		return err
+	}
+	return cmd
+}
