@@ -2,8 +2,8 @@ package consensus
 
 import "embed"
 
-// Source contains the files of this package and of the wire format, which `quorate plugin new` copies into a project.
+// Source contains the files of this package, the wire format and the bridge, which `quorate plugin new` copies into a project.
 // The linker leaves them out of other programs.
 //
-//go:embed *.go consensuspb internal peertls
+//go:embed *.go consensuspb internal lines peertls
 var Source embed.FS
