@@ -42,7 +42,7 @@ func (t *Transport) startPeer(id uint64, addresses []string) *peer {
 // removed replica learns of its removal.
 func (s *sender) run(ctx context.Context) {
 	defer s.disconnect()
-	defer s.drain() // the groups' lanes outlive the peer
+	defer s.discard(ctx) // the groups' lanes outlive the peer
 	for {
 		select {
 		case m := <-s.peer.queue.messages:
@@ -76,10 +76,20 @@ func (s *sender) sendNext(ctx context.Context) bool {
 	return ok
 }
 
-// drain drops the waiting messages.
-func (s *sender) drain() {
+// drain drops the waiting messages, and reports whether there were any.
+func (s *sender) drain() (dropped bool) {
 	for _, ok := s.rotation.take(); ok; _, ok = s.rotation.take() {
 		s.peer.dropped.Add(1)
+		dropped = true
+	}
+	return dropped
+}
+
+// discard drops the waiting messages, and tells the groups if there were any.
+func (s *sender) discard(ctx context.Context) {
+	dropped := s.drain()
+	if dropped && ctx.Err() == nil {
+		s.transport.broadcast(s.reportLoss)
 	}
 }
 
@@ -96,7 +106,6 @@ func (s *sender) send(ctx context.Context, next outgoing) {
 	// A write to it would succeed and lose the vote.
 	if s.conn != nil && s.hungUp.Load() {
 		s.disconnect()
-		s.transport.broadcast(s.reportLoss)
 	}
 	if s.conn == nil && !s.connect(ctx) {
 		return
@@ -122,7 +131,7 @@ func (s *sender) connect(ctx context.Context) bool {
 		case <-ctx.Done():
 		}
 		s.backoff = min(2*s.backoff, maxBackoff)
-		s.drain() // messages queued during the backoff are stale
+		s.discard(ctx) // messages queued during the backoff are stale
 		return false
 	}
 	hungUp := new(atomic.Bool)
@@ -130,7 +139,11 @@ func (s *sender) connect(ctx context.Context) bool {
 	t.workers.Go(func() {
 		keep := context.AfterFunc(ctx, func() { _ = conn.Close() }) // interrupts a write to a frozen peer
 		defer keep()
-		hungUp.Store(t.readNotices(conn, s.peer.id))
+		if t.readNotices(conn, s.peer.id) {
+			// The flag comes first, or a message could be written to the closed connection after the report.
+			hungUp.Store(true)
+			t.broadcast(s.reportLoss) // the peer may not have read the last writes
+		}
 	})
 	t.log.Info("connected to peer", "peer", s.peer.id, "address", conn.RemoteAddr().String())
 	return true

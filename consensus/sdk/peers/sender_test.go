@@ -2,6 +2,7 @@ package peers
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/test/must"
 )
@@ -51,5 +52,39 @@ func TestSenderTriesEveryAddress(t *testing.T) {
 	must.Eventually(t, "a message to arrive", func() bool {
 		from.Send(2, Bytes("reply"))
 		return to.Peer(1).LastContact >= 0
+	})
+}
+
+// An algorithm may resend only when it is told of a loss, so no report may wait for a further message.
+func TestEveryLossIsReported(t *testing.T) {
+	t.Parallel()
+	setUp := func(t *testing.T, address string) (*sender, *recorder) {
+		here := listen(t, 1)
+		s := newSender(here, newPeer(2, []string{address}, 64))
+		t.Cleanup(s.disconnect)
+		return s, open(t, here, 1, Membership{})
+	}
+	t.Run("queued during the pause after a failed dial", func(t *testing.T) {
+		s, from := setUp(t, refusing)
+		s.backoff = time.Hour
+		go s.connect(t.Context())
+		next(t, "the report of the dial", from.unreachable)
+		s.peer.queue.put(from.lane(s.peer), Bytes("vote"))
+		s.peer.called <- struct{}{}
+		next(t, "the report of the message", from.unreachable)
+	})
+	t.Run("written to a connection that the peer closes", func(t *testing.T) {
+		there := listen(t, 2)
+		s, from := setUp(t, there.Address())
+		s.send(t.Context(), outgoing{lane: from.lane(s.peer), message: Bytes("vote")})
+		there.Close()
+		next(t, "the report", from.unreachable)
+	})
+	t.Run("queued for a peer that is retired", func(t *testing.T) {
+		s, from := setUp(t, refusing)
+		s.rotation.add(outgoing{lane: from.lane(s.peer), message: Bytes("removal")})
+		close(s.peer.retired)
+		s.run(t.Context())
+		next(t, "the report", from.unreachable)
 	})
 }
