@@ -165,3 +165,20 @@ func TestWhatAPluginPrintsRightBeforeItsEndIsLogged(t *testing.T) {
 		})
 	}
 }
+
+func TestAPluginsNumbersKeepTheirDigits(t *testing.T) {
+	t.Parallel()
+	const line = `{"@message":"m","id":18446744073709551615,"index":1234567,"peers":[9007199254740993],"share":0.5}`
+	var logged transcript
+	s := &stderrLog{log: slog.New(slog.NewMultiHandler(slog.NewTextHandler(&logged, nil), slog.NewJSONHandler(&logged, nil)))}
+	fmt.Fprintf(s, "%s\n%[1]s and more\n", line)
+	for _, want := range []string{
+		`id=18446744073709551615 index=1234567 peers=[9007199254740993] share=0.5`,
+		`"id":18446744073709551615,"index":1234567,"peers":[9007199254740993],"share":0.5`,
+		`and more`,
+	} {
+		if !strings.Contains(logged.String(), want) {
+			t.Errorf("the log lacks %s:\n%s", want, &logged)
+		}
+	}
+}

@@ -217,8 +217,10 @@ func (s *stderrLog) takeWhole(line []byte) {
 // parseHclog parses one line of hclog's JSON. Attributes are sorted by name. The timestamp is dropped, since slog sets
 // its own.
 func parseHclog(line []byte) (slog.Level, string, []slog.Attr, bool) {
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.UseNumber() // as floats, indexes would be printed with exponents, and ids would lose digits
 	var fields map[string]any
-	if line[0] != '{' || json.Unmarshal(line, &fields) != nil {
+	if line[0] != '{' || !json.Valid(line) || decoder.Decode(&fields) != nil {
 		return 0, "", nil, false
 	}
 	message, ok := fields["@message"].(string)

@@ -72,6 +72,17 @@ func parseOptions(text string) (options map[string]any, _ error) {
 	return options, err
 }
 
+// OptionValue reads the value of one option. Text that is not JSON stands for itself.
+func OptionValue(text string) any {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	var value any
+	if !json.Valid([]byte(text)) || decoder.Decode(&value) != nil {
+		return text
+	}
+	return exactNumbers(value)
+}
+
 // exactNumbers replaces each json.Number, which YAML would write as a string. It changes maps and lists in place.
 func exactNumbers(value any) any {
 	switch v := value.(type) {

@@ -2,7 +2,6 @@ package compare
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -143,11 +142,7 @@ func parseOptions(text string) (map[string]any, error) {
 		if !ok || name == "" {
 			return nil, errors.New("each setting after the ? must be option=value; use --options for a value with &")
 		}
-		var parsed any
-		if err := json.Unmarshal([]byte(value), &parsed); err != nil {
-			parsed = value
-		}
-		options[name] = parsed
+		options[name] = catalog.OptionValue(value)
 	}
 	return options, nil
 }

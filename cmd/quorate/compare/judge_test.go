@@ -96,8 +96,8 @@ func TestWarnings(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	got, err := parseOptions("log_store=raft-wal&max_inflight=64&fast=true")
-	if err != nil || len(got) != 3 || got["log_store"] != "raft-wal" || got["max_inflight"] != 64.0 || got["fast"] != true {
+	got, err := parseOptions("log_store=raft-wal&max_inflight=9007199254740993&fast=true")
+	if err != nil || len(got) != 3 || got["log_store"] != "raft-wal" || got["max_inflight"] != int64(9007199254740993) || got["fast"] != true {
 		t.Errorf("got %v, %v, want three typed options", got, err)
 	}
 	if _, err := parseOptions("log_store"); err == nil {
