@@ -21,6 +21,7 @@ type timing struct {
 	poll   time.Duration // between a follower's reads
 	renew  time.Duration // between an idle leader's writes
 	commit time.Duration // for a leader's write of the head; with renew, less than two leases (rule T5)
+	resign time.Duration // after this, a leader no longer waits for the driver to return from that write
 	tidy   time.Duration // between a leader's looks at the snapshot, and for missing values
 	steady time.Duration // a term that commits for this long shows that a failed write was not the rule
 	head   time.Duration // for other calls on the head
@@ -30,8 +31,8 @@ type timing struct {
 
 func newTiming(lease time.Duration) timing {
 	return timing{
-		lease: lease, poll: lease / 10, renew: lease / 4, commit: lease * 3 / 2, tidy: 20 * lease, steady: 10 * lease,
-		head: max(3*time.Second, 2*lease), call: max(10*time.Second, 2*lease), linger: 2 * time.Second,
+		lease: lease, poll: lease / 10, renew: lease / 4, commit: lease * 3 / 2, resign: lease * 13 / 8,
+		tidy: 20 * lease, steady: 10 * lease, head: max(3*time.Second, 2*lease), call: max(10*time.Second, 2*lease), linger: 2 * time.Second,
 	}
 }
 

@@ -104,7 +104,9 @@ func (g *group) lead(won *head) {
 	g.inbox.open(won.term)
 	g.leadership.Set(consensus.Leadership{Term: won.term, Leader: g.self, Role: consensus.LeaderReady, ReadyIndex: won.last})
 	g.setback.observe(won, 0, g.log.timing.steady)
-	undecided, err := newLeader(g, won).run()
+	l := newLeader(g, won)
+	defer l.writing.Wait() // so that calls cannot pile up in a driver that hangs, and LoopAge shows it
+	undecided, err := l.run()
 	if g.life.Err() == nil {
 		g.setback.record(err, proposalBytes(undecided), won.term+1)
 	}

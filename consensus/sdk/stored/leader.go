@@ -2,6 +2,8 @@ package stored
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,10 +25,11 @@ func (l *storedLog) maxTailBytes() int { return min(tailBytes, l.maxValue/4) }
 // leader writes the head during one term. Any failed write ends the term, because the head may or may not have changed.
 type leader struct {
 	g         *group
-	head      *head         // the last one that it has committed
-	renewal   *time.Timer   // fires when the head is due for a write
-	rewritten int           // the bytes of all tails that it has written since the last chunk
-	snapshot  atomic.Uint64 // the index of a snapshot that tidy has found in the store
+	head      *head          // the last one that it has committed
+	renewal   *time.Timer    // fires when the head is due for a write
+	rewritten int            // the bytes of all tails that it has written since the last chunk
+	snapshot  atomic.Uint64  // the index of a snapshot that tidy has found in the store
+	writing   sync.WaitGroup // the last write of the head, which may outlast the term
 }
 
 func newLeader(g *group, won *head) *leader {
@@ -120,8 +123,16 @@ func (l *leader) spill(ctx context.Context, next *head) error {
 func (l *leader) write(ctx context.Context, next *head) error {
 	l.g.step()
 	timing := l.g.log.timing
-	if err := l.g.log.replaceHead(ctx, timing.commit, l.head, next); err != nil {
-		return err
+	// The term must end in time even if the driver ignores its context (rule T5).
+	written := make(chan error, 1)
+	l.writing.Go(func() { written <- l.g.log.replaceHead(ctx, timing.commit, l.head, next) })
+	select {
+	case err := <-written:
+		if err != nil {
+			return err
+		}
+	case <-time.After(timing.resign):
+		return consensus.StoreSlow.Wrap(fmt.Errorf("a write took more than %s, and the driver's Put has not returned", timing.commit))
 	}
 	l.head = next
 	l.renewal.Reset(timing.renew)
