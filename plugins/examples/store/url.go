@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"regexp"
@@ -28,6 +29,12 @@ var (
 	sslMode    = regexp.MustCompile(`\?(.*&)?sslmode=\w|(^|\s)sslmode *= *'?\w`)
 	// serverSettings are the parameters that may be passed on to the server. Any other is more likely a mistake.
 	serverSettings = []string{"application_name", "options", "search_path", "timezone"}
+	// needless matches parameters of libpq that pgx lacks, and that change nothing here: every call has a time limit, Go
+	// keeps connections alive, and all text is ASCII.
+	needless = regexp.MustCompile(`^((keepalives(_idle|_interval|_count)?|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|load_balance_hosts)=|gssencmode=(disable|prefer)$)`)
+	// unsupported matches the other ones that pgx lacks. Ignoring them would change the server or weaken the connection.
+	unsupported   = regexp.MustCompile(`^(hostaddr|replication|require(peer|ssl)|ssl(crl|crldir|keylogfile)|ssl_m(in|ax)_protocol_version|gss(encmode|lib|delegation)|scram_(client|server)_key|oauth_(issuer|client_id|client_secret|scope))$`)
+	parameterName = regexp.MustCompile(`(?:^|[?&\s])([^?&\s=]+) *=`)
 )
 
 // parseURL never quotes the URL or the parser's error, because any part of a mistyped URL may belong to the password.
@@ -44,9 +51,15 @@ func parseURL(url string) (*pgxpool.Config, error) {
 		return nil, errors.New("must have the form " + urlForm + "?NAME=VALUE; check the user, the host, the port, the parameters and the files that they name, and write % as %25")
 	}
 	c := config.ConnConfig
-	for parameter := range c.RuntimeParams {
-		if !slices.Contains(serverSettings, parameter) {
-			return nil, errors.New("has an unknown parameter: use those of libpq, as in " + urlForm + "?sslmode=verify-full")
+	for name, value := range c.RuntimeParams {
+		switch {
+		case slices.Contains(serverSettings, strings.ToLower(name)):
+		case needless.MatchString(name + "=" + value):
+			delete(c.RuntimeParams, name) // the server would refuse it
+		case unsupported.MatchString(name):
+			return nil, fmt.Errorf("has libpq's parameter %s, which this driver does not support: remove it", name)
+		default:
+			return nil, unknownParameter(url, name)
 		}
 	}
 	// libpq's default verifies no server and falls back to plain text, but the log has records and password hashes.
@@ -61,6 +74,17 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	config.PingTimeout = cmp.Or(config.PingTimeout, time.Second)
 	config.MaxConns = 6
 	return config, nil
+}
+
+// unknownParameter gives the parameter's position, because its name may be the rest of a password.
+func unknownParameter(url, name string) error {
+	const advice = "check its spelling, write an & in a password as %26, and give a setting of the server as options=-cNAME%3DVALUE"
+	for i, match := range parameterName.FindAllStringSubmatch(url, -1) {
+		if match[1] == name {
+			return fmt.Errorf("has an unknown parameter in position %d: %s", i+1, advice)
+		}
+	}
+	return errors.New("has an unknown parameter, perhaps in its service file: " + advice)
 }
 
 // isPlain reports whether the names that pgx prints in its errors are free of a misplaced password.
