@@ -24,6 +24,7 @@ var promises = []promise{
 	{"a put checks the version", conditions},
 	{"a put is atomic", atomicPuts},
 	{"no read is stale", freshReads},
+	{"reads go where writes go", sameAddresses},
 	{"a put is not repeated", singlePuts},
 	{"a list is complete", completeLists},
 	{"an outage is an error", outages},
@@ -32,6 +33,8 @@ var promises = []promise{
 const (
 	rounds = 40
 	racers = 8
+	// minValueBytes is the size of a value that every driver must take.
+	minValueBytes = 16 << 10
 	// listedKeys is more than a page of S3. With values of 1 KiB, it is also more than a page of 1 MiB.
 	listedKeys = 1200
 )
@@ -47,12 +50,17 @@ func put(ctx context.Context, s stored.Store, key, value, version string) (strin
 	return version, nil
 }
 
+// errRead marks a read that has failed, as opposed to one that has returned the wrong thing.
+var errRead = errors.New("a read fails")
+
 // holds returns an error unless key has this value and version.
 func holds(ctx context.Context, s stored.Store, key, value, version string) error {
 	got, gotVersion, err := s.Get(ctx, key)
 	switch {
+	case errors.Is(err, stored.ErrMissing):
+		return fmt.Errorf("Get does not find the key: %w", err)
 	case err != nil:
-		return fmt.Errorf("Get fails: %w", err)
+		return fmt.Errorf("%w: Get: %w", errRead, err)
 	case string(got) != value:
 		return fmt.Errorf("Get returns %.20q (%d bytes), want %.20q (%d bytes)", got, len(got), value, len(value))
 	case gotVersion != version:
@@ -62,10 +70,22 @@ func holds(ctx context.Context, s stored.Store, key, value, version string) erro
 }
 
 func isMissing(ctx context.Context, s stored.Store, key string) error {
-	if value, _, err := s.Get(ctx, key); !errors.Is(err, stored.ErrMissing) {
-		return fmt.Errorf("Get returns %.20q and the error %s, want stored.ErrMissing", value, text(err))
+	switch value, _, err := s.Get(ctx, key); {
+	case err == nil:
+		return fmt.Errorf("Get returns %.20q, want stored.ErrMissing", value)
+	case !errors.Is(err, stored.ErrMissing):
+		return fmt.Errorf("%w: Get returns the error %q, want stored.ErrMissing", errRead, err)
 	}
 	return nil
+}
+
+// noise returns a value that cannot be compressed.
+func noise(size int) string {
+	value := make([]byte, size)
+	for i := range value {
+		value[i] = byte(rand.Uint32())
+	}
+	return string(value)
 }
 
 func text(err error) string {
@@ -76,15 +96,11 @@ func text(err error) string {
 }
 
 func values(ctx context.Context, t *trial) error {
-	largest := make([]byte, t.maxValueBytes)
-	for i := range largest {
-		largest[i] = byte(rand.Uint32())
-	}
 	for _, v := range []struct{ what, name, value string }{
 		{"a small value", "head", "small"},
 		{"a key that differs from another only in case", "HEAD", "other"},
 		{"a value that is not text", "c-1.2_3", "\x00\xff\n\\ "},
-		{"a value of MaxValueBytes", "largest", string(largest)},
+		{"a value of MaxValueBytes", "largest", noise(t.maxValueBytes)},
 	} {
 		key := t.key(v.name)
 		version, err := put(ctx, t.a, key, v.value, "")
@@ -140,7 +156,7 @@ func conditions(ctx context.Context, t *trial) error {
 
 // atomicPuts has writers on both connections race for one version. They create a key, and then replace its value.
 func atomicPuts(ctx context.Context, t *trial) error {
-	for round := range rounds {
+	return t.repeat("contended writes", func(round int) error {
 		key, version := t.key(fmt.Sprint("race-", round)), ""
 		for _, action := range []string{"create", "replace"} {
 			winners, err := race(ctx, t, key, action, version)
@@ -152,8 +168,8 @@ func atomicPuts(ctx context.Context, t *trial) error {
 			}
 			version = winners[0]
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // race returns the versions of the Puts that succeeded.
@@ -180,18 +196,26 @@ func race(ctx context.Context, t *trial, key, value, version string) (winners []
 }
 
 // freshReads reads on one connection what the other has just written. Each read also fills any cache for the next.
+// Some values are as large as possible, because a standby on the same machine has a small one before the writer has its answer.
 func freshReads(ctx context.Context, t *trial) error {
 	stale := func(after string, err error) error {
+		if errors.Is(err, errRead) {
+			return fmt.Errorf("after another connection has %s: %w", after, err)
+		}
 		return fmt.Errorf("a stale read: after another connection has %s, %w; read from the primary, and cache nothing", after, err)
 	}
 	key := t.key("head")
 	if err := isMissing(ctx, t.b, key); err != nil {
 		return fmt.Errorf("for a key that never existed: %w", err)
 	}
-	for round := range rounds {
+	padding := noise(t.maxValueBytes)
+	return t.repeat("writes and reads", func(round int) error {
 		version := ""
 		for _, action := range []string{"created", "replaced"} {
 			value := fmt.Sprint(action, round)
+			if round%2 == 1 {
+				value += padding[len(value):]
+			}
 			var err error
 			version, err = put(ctx, t.a, key, value, version)
 			if err != nil {
@@ -210,6 +234,60 @@ func freshReads(ctx context.Context, t *trial) error {
 		if err := cmp.Or(isMissing(ctx, t.b, key), lists(ctx, t.b, t.prefix())); err != nil {
 			return stale("deleted a key", err)
 		}
+		return nil
+	})
+}
+
+// sameAddresses finds a driver that reads from a standby, however closely that follows its primary. It compares shares of the
+// traffic, because a client may also probe addresses that it does not use.
+func sameAddresses(ctx context.Context, t *trial) error {
+	first := t.key("head")
+	value := noise(minValueBytes)
+	if _, err := put(ctx, t.a, first, value, ""); err != nil {
+		return err
+	}
+	s, p, err := t.connectByProxy(ctx, first)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	// A client that takes its addresses in turn must get to use each of them for every method.
+	trafficOf := func(call func(i int) error) (map[string]volume, volume, error) {
+		return p.during(func() (err error) {
+			for i := 0; i < rounds && err == nil; i++ {
+				err = call(i)
+			}
+			return err
+		})
+	}
+	writes, allWrites, err := trafficOf(func(i int) error {
+		_, err := put(ctx, s, t.key(fmt.Sprint("c-", i)), value, "")
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, read := range []struct {
+		method string
+		call   func(int) error
+	}{
+		{"Get", func(int) error { _, _, err := s.Get(ctx, first); return err }},
+		{"List", func(int) error { _, err := s.List(ctx, t.prefix()); return err }},
+	} {
+		reads, allReads, err := trafficOf(read.call)
+		if err != nil && !errors.Is(err, stored.ErrMissing) { // a standby may lag
+			return fmt.Errorf("%w: %s: %w", errRead, read.method, err)
+		}
+		elsewhere := 0
+		for address, v := range reads {
+			if writes[address].requests < allWrites.requests/(2*rounds) {
+				elsewhere += v.answers
+			}
+		}
+		if elsewhere > allReads.answers/4 {
+			return fmt.Errorf("a read from a standby: %s uses an address that Put does not, and is stale whenever that server lags; read from the primary. "+
+				"If the store makes such reads wait for the newest write, give this test only one address", read.method)
+		}
 	}
 	return nil
 }
@@ -217,7 +295,7 @@ func freshReads(ctx context.Context, t *trial) error {
 func lists(ctx context.Context, s stored.Store, prefix string, want ...string) error {
 	got, err := s.List(ctx, prefix)
 	if err != nil {
-		return fmt.Errorf("List fails: %w", err)
+		return fmt.Errorf("%w: List: %w", errRead, err)
 	}
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("List returns %q, want %q", got[:min(len(got), 5)], want)
@@ -329,33 +407,47 @@ func outages(ctx context.Context, t *trial) error {
 		{"Put", func(ctx context.Context) error { _, err := s.Put(ctx, other, []byte(version), ""); return err }},
 		{"Delete", func(ctx context.Context) error { return s.Delete(ctx, stale) }},
 	}
+	var longest time.Duration
 	for _, how := range []verdict{swallow, cutAll} {
 		p.setRule(func() verdict { return how })
 		for _, c := range calls {
-			returned, err := callBriefly(ctx, c.call)
-			if !returned {
-				return fmt.Errorf("a call outlives its context: %s is still waiting for a silent store %s later", c.method, grace)
+			overdue, err := callBriefly(ctx, c.call)
+			for try := 1; overdue >= grace && try < lateCalls; try++ {
+				overdue, err = callBriefly(ctx, c.call)
 			}
+			if overdue >= grace {
+				return fmt.Errorf("a call outlives its context: %s is still waiting for the store %s after its context has ended (%d times); "+
+					"make the client library obey the context", c.method, grace, lateCalls)
+			}
+			longest = max(longest, overdue)
 			if err == nil || errors.Is(err, stored.ErrMissing) || errors.Is(err, stored.ErrConflict) {
 				return fmt.Errorf("an outage is hidden: %s returns the error %s although the store does not answer; return the client library's error", c.method, text(err))
 			}
 		}
 	}
+	t.note("calls returned at most %s after their context had ended", longest.Round(time.Millisecond))
 	return nil
 }
 
-// grace is how long a call may continue after its context has ended.
-const grace = 10 * time.Second
+const (
+	// grace is how long a call may continue after its context has ended. Client libraries that ignore the context usually
+	// have limits of 3 s or more.
+	grace = 2 * time.Second
+	// lateCalls is how often in a row a call must exceed it, so that a busy machine is not taken for the driver.
+	lateCalls = 3
+)
 
-func callBriefly(ctx context.Context, call func(context.Context) error) (returned bool, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+// callBriefly returns how long the call continued after its context had ended. It waits no longer than grace for that.
+func callBriefly(ctx context.Context, call func(context.Context) error) (overdue time.Duration, _ error) {
+	deadline := time.Now().Add(200 * time.Millisecond)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- call(ctx) }()
 	select {
 	case err := <-result:
-		return true, err
-	case <-time.After(grace):
-		return false, nil
+		return time.Since(deadline), err
+	case <-time.After(time.Until(deadline) + grace):
+		return grace, nil
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"sync"
 
@@ -12,7 +13,11 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/stored"
 )
 
-var errNoProxy = errors.New("the driver does not reach its store through the test's proxy; give the store's TCP address in the options, as a URL or as host:port")
+var (
+	errNoProxy = errors.New("not shown: the options have no TCP address, so the test has no link that it could cut or watch. " +
+		"A store in a local file has none; for any other, give its address as a URL or as host:port")
+	errBypassed = errors.New("the driver does not connect to the address in its options, which the test has replaced with that of its proxy")
+)
 
 // verdict is what happens to a piece of the store's answers.
 type verdict int
@@ -32,11 +37,15 @@ type proxy struct {
 	listeners []net.Listener
 	conns     []net.Conn
 	used      bool
+	passed    map[string]volume // by the store's address
 }
+
+// volume counts the bytes that have passed a proxy.
+type volume struct{ requests, answers int }
 
 // connectByProxy connects through a new proxy, and reads key to see that the driver uses it.
 func (t *trial) connectByProxy(ctx context.Context, key string) (stored.Store, *proxy, error) {
-	p := &proxy{}
+	p := &proxy{passed: map[string]volume{}}
 	var listenErr error
 	options, err := redirect.Options(t.options, t.schema, func(target string) string {
 		address, err := p.listen(target)
@@ -44,12 +53,18 @@ func (t *trial) connectByProxy(ctx context.Context, key string) (stored.Store, *
 		return address
 	})
 	err = errors.Join(err, listenErr)
+	if err == nil && len(p.listeners) == 0 {
+		return nil, nil, errNoProxy
+	}
 	var s stored.Store
 	if err == nil {
 		s, err = t.connect(ctx, options)
 	}
 	if err == nil {
 		_, _, err = s.Get(ctx, key)
+		if errors.Is(err, stored.ErrMissing) { // a standby may lag
+			err = nil
+		}
 	}
 	if err != nil {
 		p.close()
@@ -57,7 +72,7 @@ func (t *trial) connectByProxy(ctx context.Context, key string) (stored.Store, *
 	}
 	if !p.wasUsed() {
 		p.close()
-		return nil, nil, errNoProxy
+		return nil, nil, errBypassed
 	}
 	return s, p, nil
 }
@@ -94,12 +109,13 @@ func (p *proxy) forward(client net.Conn, target string) {
 	p.used = true
 	p.mu.Unlock()
 	go func() {
-		_, _ = io.Copy(server, client) // it ends when either side closes
+		_, _ = io.Copy(server, io.TeeReader(client, requestCounter{p, target})) // it ends when either side closes
 		server.Close()
 	}()
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := server.Read(buf)
+		p.count(target, volume{answers: n})
 		if n > 0 && p.judge() == pass {
 			_, _ = client.Write(buf[:n]) // if the client has gone, the copy above ends this loop
 		}
@@ -107,6 +123,40 @@ func (p *proxy) forward(client net.Conn, target string) {
 			return
 		}
 	}
+}
+
+// requestCounter counts what is written to it as requests to an address.
+type requestCounter struct {
+	proxy  *proxy
+	target string
+}
+
+// Write implements io.Writer.
+func (c requestCounter) Write(b []byte) (int, error) {
+	c.proxy.count(c.target, volume{requests: len(b)})
+	return len(b), nil
+}
+
+func (p *proxy) count(target string, more volume) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := p.passed[target]
+	p.passed[target] = volume{before.requests + more.requests, before.answers + more.answers}
+}
+
+// during returns what passes to and from each of the store's addresses while f runs, and the sum.
+func (p *proxy) during(f func() error) (byAddress map[string]volume, all volume, _ error) {
+	p.mu.Lock()
+	clear(p.passed)
+	p.mu.Unlock()
+	err := f()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, v := range p.passed {
+		all.requests += v.requests
+		all.answers += v.answers
+	}
+	return maps.Clone(p.passed), all, err
 }
 
 func (p *proxy) judge() verdict {

@@ -25,11 +25,14 @@ import (
 // patience ends a check that hangs.
 const patience = 2 * time.Minute
 
+// errOutOfTime is returned by a check that has used up its time. That says nothing about the promise.
+var errOutOfTime = errors.New("the check ran out of time")
+
 // Run checks each promise in a subtest. options is the backend's options in JSON. The keys begin with "storetest-", and are
 // deleted afterwards.
 //
-// Two checks put a proxy between the driver and its store. They are skipped unless the options have a TCP address, as a URL or
-// as host:port.
+// Three checks put a proxy between the driver and its store. They are skipped unless the options have a TCP address, as a URL
+// or as host:port. They fail if the driver does not use that address.
 func Run[O any](t *testing.T, d stored.Driver[O], options string) {
 	s := subjectOf(d, options)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -40,6 +43,9 @@ func Run[O any](t *testing.T, d stored.Driver[O], options string) {
 	for _, p := range promises {
 		t.Run(p.name, func(t *testing.T) {
 			err := s.check(t.Context(), p)
+			for _, note := range s.notes {
+				t.Log(note)
+			}
 			if errors.Is(err, errNoProxy) {
 				t.Skip(err)
 			}
@@ -78,14 +84,16 @@ func Check[O any](ctx context.Context, d stored.Driver[O], options string, repor
 // subject is the driver under test.
 type subject struct {
 	maxValueBytes   int
+	patience        time.Duration // for each check
 	options, schema json.RawMessage
 	connect         func(context.Context, json.RawMessage) (stored.Store, error)
 	a, b            stored.Store // two connections, as two replicas have
+	notes           []string     // what the last check has observed
 }
 
 func subjectOf[O any](d stored.Driver[O], raw string) *subject {
 	backend := stored.New(d)
-	s := &subject{maxValueBytes: d.MaxValueBytes, options: json.RawMessage(raw), schema: backend.Describe().ConfigSchema}
+	s := &subject{maxValueBytes: d.MaxValueBytes, patience: patience, options: json.RawMessage(raw), schema: backend.Describe().ConfigSchema}
 	s.connect = func(ctx context.Context, raw json.RawMessage) (stored.Store, error) {
 		resolved := secret.Parse(s.schema).Resolve(raw)
 		if err := options.Error(append(resolved.Problems, backend.Validate(resolved.Options)...)); err != nil {
@@ -103,7 +111,7 @@ func subjectOf[O any](d stored.Driver[O], raw string) *subject {
 }
 
 func (s *subject) open(ctx context.Context) (err error) {
-	if s.maxValueBytes < 16<<10 {
+	if s.maxValueBytes < minValueBytes {
 		return fmt.Errorf("the driver's MaxValueBytes is %d, but must be at least 16 KiB", s.maxValueBytes)
 	}
 	s.a, err = s.connect(ctx, s.options)
@@ -118,13 +126,22 @@ func (s *subject) open(ctx context.Context) (err error) {
 
 // check returns how the driver breaks a promise, or nil.
 func (s *subject) check(ctx context.Context, p promise) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	s.notes = nil
+	t := &trial{subject: s, cluster: "storetest-" + rand.Text(), began: time.Now()}
+	deadline := t.began.Add(s.patience)
+	checking, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	t := &trial{subject: s, cluster: "storetest-" + rand.Text()}
-	err := p.check(ctx, t)
-	cleanupErr := inParallel(len(t.keys), func(i int) error { return s.a.Delete(ctx, t.keys[i]) })
+	err := p.check(checking, t)
+	// A driver may copy the deadline to its socket, and then fail a moment before the context ends.
+	if err != nil && !time.Now().Before(deadline) {
+		err = fmt.Errorf("%w after %s, so the promise is not shown: the store is very slow, or a call hangs", errOutOfTime, s.patience)
+	}
+
+	cleaning, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	cleanupErr := inParallel(len(t.keys), func(i int) error { return s.a.Delete(cleaning, t.keys[i]) })
 	if err == nil && cleanupErr != nil {
-		return fmt.Errorf("delete the keys of the check: %w", cleanupErr)
+		err = fmt.Errorf("delete the keys of the check: %w", cleanupErr)
 	}
 	return err
 }
@@ -134,6 +151,26 @@ type trial struct {
 	*subject
 	cluster string
 	keys    []string // to be deleted
+	began   time.Time
+}
+
+func (t *trial) note(format string, args ...any) {
+	t.notes = append(t.notes, fmt.Sprintf(format, args...))
+}
+
+// repeat calls round up to rounds times. It stops once half of the check's time has passed, and then notes that what
+// is slow.
+func (t *trial) repeat(what string, round func(i int) error) error {
+	for i := range rounds {
+		if took := time.Since(t.began); i > 0 && took > t.patience/2 {
+			t.note("%s are slow: %d of %d rounds took %s, and the others were left out", what, i, rounds, took.Round(time.Millisecond))
+			break
+		}
+		if err := round(i); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // key returns a key in the log with the prefix of group 1.

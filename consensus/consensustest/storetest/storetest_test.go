@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,7 +71,13 @@ func (s *Server) List(in Message, out *Message) error {
 
 // serve returns a new store, and the options that lead to it.
 func serve(t *testing.T) (*Server, string) {
-	store, server := &Server{data: map[string]Message{}}, rpc.NewServer()
+	store := &Server{data: map[string]Message{}}
+	return store, fmt.Sprintf(`{"address": "%s,%s"}`, listen(t, store), listen(t, store))
+}
+
+// listen gives store another address. It stands for a standby that never lags.
+func listen(t *testing.T, store *Server) net.Addr {
+	server := rpc.NewServer()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err = errors.Join(err, server.Register(store)); err != nil {
 		t.Fatal(err)
@@ -81,13 +88,14 @@ func serve(t *testing.T) (*Server, string) {
 			go server.ServeConn(conn)
 		}
 	}()
-	return store, fmt.Sprintf(`{"address": %q}`, l.Addr())
+	return l.Addr()
 }
 
 // client is a driver with at most one bug.
 type client struct {
 	address, bug string
 	cache        sync.Map
+	calls        atomic.Int64
 }
 
 func driverWith(bug string) stored.Driver[string] {
@@ -105,7 +113,17 @@ func driverWith(bug string) stored.Driver[string] {
 }
 
 func (c *client) call(ctx context.Context, method string, in Message) (out Message, _ error) {
-	conn, err := rpc.Dial("tcp", c.address)
+	address, standby, _ := strings.Cut(c.address, ",")
+	secondsTurn := c.bug == "takes turns" && c.calls.Add(1)%2 == 0
+	if secondsTurn || c.bug == "asks a standby to "+method {
+		address = standby
+	}
+	if c.bug == "has its own time limit" {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+		defer cancel()
+	}
+	conn, err := rpc.Dial("tcp", address)
 	if err != nil {
 		return out, err
 	}
@@ -117,6 +135,9 @@ func (c *client) call(ctx context.Context, method string, in Message) (out Messa
 
 func (c *client) Get(ctx context.Context, key string) ([]byte, string, error) {
 	out, err := c.call(ctx, "Get", Message{Key: key})
+	if c.bug == "fails to read" && out.Version != "" {
+		return nil, "", errors.New("access denied")
+	}
 	if c.bug == "caches" && out.Version != "" {
 		first, _ := c.cache.LoadOrStore(key, out)
 		out = first.(Message)
@@ -132,6 +153,10 @@ func (c *client) Get(ctx context.Context, key string) ([]byte, string, error) {
 
 func (c *client) Put(ctx context.Context, key string, value []byte, version string) (string, error) {
 	in := Message{Key: key, Value: value, Version: version, Force: c.bug == "does not compare"}
+	if c.bug == "hangs" {
+		<-ctx.Done()
+		return "", ctx.Err()
+	}
 	if c.bug == "compares first" {
 		if _, now, _ := c.Get(ctx, key); now != version {
 			return "", stored.ErrConflict
@@ -169,7 +194,7 @@ func (c *client) List(ctx context.Context, prefix string) ([]string, error) {
 func TestACorrectDriverPasses(t *testing.T) {
 	slow.Test(t)
 	store, options := serve(t)
-	Run(t, driverWith(""), options)
+	Run(t, driverWith("takes turns"), options)
 	store.mu.Lock()
 	defer store.mu.Unlock()
 	if len(store.data) > 0 {
@@ -184,17 +209,17 @@ func TestEachBugIsNamed(t *testing.T) {
 		{"does not compare", "a put checks the version", "a put ignores its condition"},
 		{"compares first", "a put is atomic", "a put is not atomic"},
 		{"caches", "no read is stale", "a stale read"},
+		{"asks a standby to Get", "reads go where writes go", "a read from a standby: Get"},
+		{"asks a standby to List", "reads go where writes go", "a read from a standby: List"},
+		{"fails to read", "no read is stale", "after another connection has created a key: a read fails"},
+		{"has its own time limit", "an outage is an error", "a call outlives its context"},
 		{"retries", "a put is not repeated", "a repeated put"},
 		{"retries blindly", "a put is not repeated", "a repeated put"},
 		{"reads one page", "a list is complete", "a list stops after one page"},
 		{"drops the slash", "a list is complete", "only those with its prefix"},
 		{"hides outages", "an outage is an error", "an outage is hidden"},
 	} {
-		_, options := serve(t)
-		s := subjectOf(driverWith(tt.bug), options)
-		if err := s.open(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		s := opened(t, tt.bug)
 		p := promises[slices.IndexFunc(promises, func(p promise) bool { return p.name == tt.promise })]
 		if err := s.check(t.Context(), p); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("a driver that %s: got %v, want %q", tt.bug, err, tt.want)
@@ -202,18 +227,61 @@ func TestEachBugIsNamed(t *testing.T) {
 	}
 }
 
-func TestWithoutAnAddressTheProxyIsSkipped(t *testing.T) {
+func opened(t *testing.T, bug string) *subject {
+	t.Helper()
 	_, options := serve(t)
-	var o struct{ Address string }
-	if err := json.Unmarshal([]byte(options), &o); err != nil {
-		t.Fatal(err)
-	}
-	connect := func(context.Context, struct{}) (stored.Store, error) { return &client{address: o.Address}, nil }
-	s := subjectOf(stored.Driver[struct{}]{MaxValueBytes: 64 << 10, Connect: connect}, "")
+	s := subjectOf(driverWith(bug), options)
 	if err := s.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.check(t.Context(), promise{check: singlePuts}); !errors.Is(err, errNoProxy) {
+	return s
+}
+
+func TestOnlyAStoreWithoutAnAddressSkipsTheProxy(t *testing.T) {
+	for options, want := range map[string]error{`{"address": "store.db"}`: errNoProxy, `{"address": "127.0.0.1:0"}`: errBypassed} {
+		s := opened(t, "")
+		s.options = json.RawMessage(options)
+		s.connect = func(context.Context, json.RawMessage) (stored.Store, error) { return s.a, nil }
+		if err := s.check(t.Context(), promise{check: singlePuts}); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", options, err, want)
+		}
+	}
+}
+
+func TestSlowRacesEndEarlyAndPass(t *testing.T) {
+	s := opened(t, "")
+	late := &trial{subject: s, cluster: "late", began: time.Now().Add(-patience)}
+	err := atomicPuts(t.Context(), late)
+	if err != nil || len(late.notes) != 1 || !strings.HasPrefix(late.notes[0], "contended writes are slow: 1 of 40 rounds") {
+		t.Errorf("got %q, %v", late.notes, err)
+	}
+}
+
+func TestTheTestsOwnTimeLimitIsNotBlamedOnTheDriver(t *testing.T) {
+	s := opened(t, "hangs")
+	s.patience = 50 * time.Millisecond
+	for _, check := range []func(context.Context, *trial) error{atomicPuts, freshReads, completeLists} {
+		if err := s.check(t.Context(), promise{check: check}); !errors.Is(err, errOutOfTime) {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+// lagging is a standby that has a small value at once, and never a large one.
+type lagging struct{ stored.Store }
+
+func (l lagging) Get(ctx context.Context, key string) ([]byte, string, error) {
+	value, version, err := l.Store.Get(ctx, key)
+	if len(value) > minValueBytes {
+		return nil, "", stored.ErrMissing
+	}
+	return value, version, err
+}
+
+func TestLargeValuesRevealAStandby(t *testing.T) {
+	s := opened(t, "")
+	s.b = lagging{s.b}
+	if err := s.check(t.Context(), promise{check: freshReads}); err == nil || !strings.Contains(err.Error(), "a stale read") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -23,6 +23,8 @@ var (
 	// hostKeyword and portKeyword match the parts of a connection string of libpq.
 	hostKeyword = regexp.MustCompile(`(^|\s)host=([\w.:-]+)`)
 	portKeyword = regexp.MustCompile(`(^|\s)port=(\d+)`)
+	// addressName matches the names that options with an address usually have.
+	addressName = regexp.MustCompile(`(?i)(url|uri|dsn|addr|address|endpoint|host|server|node)(e?s)?$`)
 )
 
 const postgresPort = "5432"
@@ -44,26 +46,37 @@ func Options(options, schema json.RawMessage, proxy func(target string) string) 
 	if err := decoder.Decode(&all); err != nil {
 		return nil, err
 	}
-	return json.Marshal(redirectValue(all, s, proxy))
+	return json.Marshal(redirectValue("", all, s, proxy))
 }
 
-func redirectValue(value any, s secret.Schema, proxy func(string) string) any {
+// HasAddress reports whether Options would find an address.
+func HasAddress(options, schema json.RawMessage) (bool, error) {
+	found := false
+	_, err := Options(options, schema, func(target string) string {
+		found = true
+		return target
+	})
+	return found, err
+}
+
+func redirectValue(option string, value any, s secret.Schema, proxy func(string) string) any {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, item := range value {
-			value[name] = redirectValue(item, s.Property(name), proxy)
+			value[name] = redirectValue(name, item, s.Property(name), proxy)
 		}
 	case []any:
 		for i, item := range value {
-			value[i] = redirectValue(item, s, proxy)
+			value[i] = redirectValue(option, item, s, proxy)
 		}
 	case string:
-		return redirectText(value, s.Secret(), proxy)
+		mayBePassword := s.Secret() && !addressName.MatchString(option)
+		return redirectText(value, mayBePassword, proxy)
 	}
 	return value
 }
 
-func redirectText(text string, isSecret bool, proxy func(string) string) string {
+func redirectText(text string, mayBePassword bool, proxy func(string) string) string {
 	if host := hostKeyword.FindStringSubmatch(text); host != nil {
 		port := postgresPort
 		if given := portKeyword.FindStringSubmatch(text); given != nil {
@@ -72,13 +85,21 @@ func redirectText(text string, isSecret bool, proxy func(string) string) string 
 		ip, port, _ := strings.Cut(proxy(net.JoinHostPort(host[2], port)), ":")
 		return hostKeyword.ReplaceAllString(portKeyword.ReplaceAllString(text, ""), "${1}host="+ip+" port="+port)
 	}
-	if bareHosts.MatchString(text) && !isSecret { // a password may look like an address
+	if bareHosts.MatchString(text) && (!mayBePassword || beginsWithKnownHost(text)) {
 		return redirectHosts(text, "", proxy)
 	}
 	return urlHosts.ReplaceAllStringFunc(text, func(url string) string {
 		parts := urlHosts.FindStringSubmatch(url)
 		return parts[1] + "://" + parts[2] + redirectHosts(parts[3], defaultPorts[strings.ToLower(parts[1])], proxy)
 	})
+}
+
+// beginsWithKnownHost reports whether a list of addresses begins with an IP address or localhost. Any other host:port may be
+// a user and a password, which must not be sent to a name server.
+func beginsWithKnownHost(list string) bool {
+	first, _, _ := strings.Cut(list, ",")
+	host, _, err := net.SplitHostPort(first)
+	return err == nil && (host == "localhost" || net.ParseIP(host) != nil)
 }
 
 // redirectHosts redirects a comma-separated list. A host without a port stays, unless there is a default.
