@@ -39,7 +39,7 @@ type Config struct {
 }
 
 // Run tests the backend that cfg.New returns, in this process, over real sockets on 127.0.0.1 and real directories.
-// Every case is a subtest.
+// Every case is a subtest. One that could not be set up is skipped, and the report in the test's log then says NOT JUDGED.
 func Run(t *testing.T, cfg Config) {
 	front := kit.InProcess{New: cfg.New, KillBackend: cfg.Kill}
 	d := cfg.New().Describe()

@@ -47,7 +47,7 @@ func newVerify() *cobra.Command {
 
 NAME is a built-in backend, PATH the executable of another one. The real program runs in
 one to five processes on 127.0.0.1, which are killed, frozen and cut off while they work.
-The exit code is 0 only if every case of the level passed.
+The exit code is 0 only if every case of the level could be set up, and passed.
 
 A case that cannot run here says why. Some inject storage faults, which plugins made with
 the SDK support. One needs root, to mount a file system and fill it. Upgrades need
@@ -267,6 +267,9 @@ func (c *caseLines) sumUp() {
 
 // conclude returns why the command fails, or writes the certificate if one was asked for.
 func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *kit.Report, what verifyTarget) error {
+	if report.Incomplete() {
+		return fmt.Errorf("level %d was not judged, because not every case could be set up: see the reasons above", report.Level)
+	}
 	if report.Idle() {
 		return errors.New("no case was run: see the reasons above")
 	}

@@ -130,6 +130,8 @@ type Result struct {
 	Skipped  string // why the case was skipped or cut short, if it was
 	Duration time.Duration
 	Figures  map[string]float64
+	// Times holds what the case has observed for those of its rules that have a time limit.
+	Times []Timed
 	// Carried holds the sizes that the backend handled, if the case passed.
 	Carried Carried
 	// LastWords holds the plugins' last errors on stderr, if the case failed.
@@ -179,6 +181,8 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 		return "the syncs of a backend in this process cannot be held back unless the backend supports fault injection"
 	case c.Upgrade && o.Previous == nil:
 		return "no earlier version was given (--previous PATH)"
+	case c.lacksLink(o, d):
+		return noLink
 	case c.Gate && processes:
 		return noGate(front)
 	default:
@@ -248,6 +252,7 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	result.Findings = l.cluster.exits.explain(c, result.Findings)
 	result.crashed = l.cluster.exits.anyCrash()
 	result.committed = l.checks.count() > 0
+	result.Times = slices.DeleteFunc(t.times, func(one Timed) bool { return !slices.Contains(c.Rules, one.Rule) })
 	if result.Failed() {
 		result.LastWords, result.Timeline = l.cluster.lastWords(), events.list()
 		if o.Repeat != nil {
@@ -288,8 +293,8 @@ func startOrder(cases []Case, parallel int) []int {
 }
 
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
-// once a replica has crashed, if the plugin does not start at all, or if the first few elect no leader.
-// It returns an error only if the backend cannot even describe itself.
+// once a replica has crashed, if the plugin does not start at all, or if the first few elect no leader. A case that a busy machine
+// may have kept from being set up is repeated at the end. Run returns an error only if the backend cannot even describe itself.
 func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Report, error) {
 	o = o.complete()
 	d, err := front.Describe(ctx)
@@ -308,6 +313,7 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 	})
 	slots := make(chan struct{}, max(o.Parallel, 1))
 	var end earlyEnd
+	postponed := make([]bool, len(cases))
 	for _, i := range startOrder(cases, o.Parallel) {
 		c := cases[i]
 		if c.Topics && i > 0 && !cases[i-1].Topics {
@@ -326,9 +332,13 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 			case why != "":
 				results[i] = Result{Case: c, Skipped: why}
 			default:
-				results[i] = RunCase(ctx, front, o, c, d)
+				ran := measure(func() { results[i] = RunCase(ctx, front, o, c, d) })
 				end.add(results[i])
-				finished <- results[i]
+				wasBusy := ran.stalled > 0 || o.Parallel > 1
+				postponed[i] = wasBusy && results[i].mayBeSetUpLater()
+				if !postponed[i] {
+					finished <- results[i]
+				}
 			}
 			for range weight {
 				<-slots
@@ -336,6 +346,16 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 		})
 	}
 	running.Wait()
+	var again []*Result
+	for i := range results {
+		if postponed[i] {
+			again = append(again, &results[i])
+		}
+	}
+	repeatAlone(ctx, front, o, d, again)
+	for _, r := range again {
+		finished <- *r
+	}
 	close(finished)
 	reporting.Wait()
 	if ctx.Err() != nil {

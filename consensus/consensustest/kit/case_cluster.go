@@ -156,16 +156,18 @@ func allDie(l *lab) {
 // withoutFollowers stops all of a leader's followers.
 func withoutFollowers(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
+	l.inTime(l.cluster.stepDownLimit(), func() lap { return stopFollowers(l) })
+}
+
+// stopFollowers returns how long the leader took to step down. It starts the followers again.
+func stopFollowers(l *lab) lap {
 	l.load.commit(10, 4)
 	leader, at := l.cluster.leader()
 	for _, n := range l.cluster.others(leader) {
 		n.kill()
 	}
 	lost := l.load.propose(leader, at.Term, l.load.command())
-	l.cluster.eventually("T5", "a leader without followers steps down", func() bool {
-		role := leader.leadership().Role
-		return role != consensus.Leader && role != consensus.LeaderReady
-	})
+	stepDown := l.cluster.awaitStepDown("a leader without followers steps down", leader)
 	if r := l.load.await(lost); r.Outcome == consensus.Committed {
 		l.checks.breaks("P3", "committed without a quorum, at %d", r.Index)
 	}
@@ -175,6 +177,7 @@ func withoutFollowers(l *lab) {
 	}
 	l.load.commit(10, 4)
 	l.load.converge()
+	return stepDown
 }
 
 // wantReadsToEnd checks that a replica without a quorum stops answering reads. Its lease may outlast its leadership.
@@ -213,7 +216,7 @@ func frozenLeader(l *lab) {
 		stale := l.load.propose(leader, at.Term, l.load.command()) // the request waits in the socket
 		var next *node
 		var term consensus.Leadership
-		l.cluster.eventually("T5", "the others elect a leader", func() bool {
+		l.cluster.eventually("T4", "the others elect a leader", func() bool {
 			next, term = readyAmong(l.cluster.others(leader))
 			return next != nil
 		})

@@ -63,6 +63,15 @@ func positions(l *lab) {
 	if a := <-next; a.err != nil || len(a.entries) == 0 || a.entries[0].Index != last+1 {
 		l.checks.breaks("D1", "a subscriber at the end of the log gets %d entries: %v", len(a.entries), a.err)
 	}
+	for range l.scale(3, 10, 50) {
+		l.inTime(timeLimit{"D6", "reporting a commit", time.Second}, func() lap {
+			l.load.commit(1, 1)
+			committed := l.checks.highestCommitted()
+			return measure(func() {
+				l.cluster.eventually("D6", "a batch reports the commit", func() bool { return n.hasHeardOf(committed) })
+			})
+		})
+	}
 }
 
 // wantAheadOfLog subscribes just beyond the end of the log. A backend may append INTERNAL entries at any time, so if the

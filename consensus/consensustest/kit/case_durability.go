@@ -72,7 +72,7 @@ func copied(l *lab) {
 		stop()
 		l.must(err)
 		if !atRest {
-			l.notRun("the backend's files never stopped changing, so they could not be copied")
+			l.notRun("%s: the backend's files never stopped changing, so they could not be copied", notSetUp)
 		}
 		l.must(os.RemoveAll(n.dir))
 		l.must(os.Rename(cut, n.dir))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensuspb"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/internal/secret"
 )
@@ -164,52 +165,62 @@ func stderrSuffix(stderr string) string {
 
 func hostDies(l *lab) {
 	n := l.cluster.nodes[0]
-	mode := consensus.OpenBootstrap
 	for _, way := range []struct {
 		name  string
 		lease time.Duration
 		die   func(Process)
 	}{
-		{"its end of the pipe is closed", 0, Process.HangUp},
-		{"it is silent for longer than its lease", time.Second, func(Process) {}},
+		{"has closed its pipe", 0, Process.HangUp},
+		{"with a lease of 1 s has fallen silent", time.Second, func(Process) {}},
 	} {
 		l.cluster.lease = way.lease
-		n.start(mode)
-		mode = consensus.OpenRecover
-		l.load.commit(10, 1)
-		p := n.process()
-		n.ending.Store(true)
-		n.stop() // which also stops all calls from the host
-		n.running.Wait()
-		way.die(p)
-		if !l.within(l.opts.Patience, func() bool {
-			select {
-			case <-p.Exited():
-				return true
-			default:
-				return false
-			}
-		}) {
-			l.checks.breaks("L4", "the host is gone (%s), but the plugin is still running", way.name)
-		} else if code := p.ExitCode(); code != consensus.ExitOK {
-			l.checks.breaks("L4", "the host is gone (%s), and the plugin exits with %d", way.name, code)
-		}
-		n.kill()
+		l.inTime(timeLimit{"L4", "exiting after a host " + way.name, way.lease + time.Second}, func() lap { return loseHost(l, n, way.name, way.die) })
 	}
 	l.cluster.lease = 0
-	n.start(mode) // the lock is free again
+	n.start(consensus.OpenRecover) // the lock is free again
 	l.load.commit(1, 1)
 	l.load.converge()
 }
 
+// loseHost starts n, and returns how long it takes to exit once its host has died.
+func loseHost(l *lab, n *node, how string, die func(Process)) lap {
+	mode := consensus.OpenBootstrap
+	if n.lives > 0 {
+		mode = consensus.OpenRecover
+	}
+	n.start(mode)
+	defer n.kill()
+	l.load.commit(10, 1)
+	p := n.process()
+	n.ending.Store(true)
+	n.stop() // which also stops all calls from the host
+	n.running.Wait()
+	die(p)
+	exit := measure(func() { l.within(l.opts.Patience, func() bool { return hasExited(p) }) })
+	if !hasExited(p) {
+		l.giveUp("L4", "a host %s, but the plugin is still running %s later", how, l.opts.Patience)
+	}
+	if code := p.ExitCode(); code != consensus.ExitOK {
+		l.checks.breaks("L4", "a host %s, and the plugin exits with %d", how, code)
+	}
+	return exit
+}
+
+// lockWait is how long rule L2 lets a process wait for the lock of its directory.
+const lockWait = 10 * time.Second
+
 func foreignData(l *lab) {
 	n := l.cluster.nodes[0]
-	n.start(consensus.OpenBootstrap)
+	startUp := measure(func() { n.start(consensus.OpenBootstrap) })
 	l.load.commit(5, 1)
 	second := n.launch(consensus.OpenRecover)
 	second.RunDir += "-second"
 	second.Start.Peer = consensus.PeerEndpoint{Listen: "127.0.0.1:0"}
-	wantStartRefused(l, "a second process on the directory", second, consensus.ExitLocked)
+	l.inTime(timeLimit{"L2", "waiting for a lock", lockWait}, func() lap {
+		refusal := measure(func() { wantStartRefused(l, "a second process on the directory", second, consensus.ExitLocked) })
+		refusal.took = max(0, refusal.took-startUp.took) // the limit begins with Start, and not with the process
+		return refusal
+	})
 	l.load.commit(5, 1)
 	n.shutDown()
 	other := n.launch(consensus.OpenRecover)
@@ -265,7 +276,7 @@ func health(l *lab) {
 	}
 }
 
-// answerWithin is the time limit for a health check, with room for a very busy machine.
+// answerWithin is the time limit for a status, and for the age of the loop, with room for a very busy machine.
 const answerWithin = 5 * time.Second
 
 // healthy checks a replica's health once.
@@ -277,11 +288,16 @@ func healthy(l *lab, n *node) bool {
 		l.checks.breaks("L3", "status %+v: %v", s, err)
 		return false
 	}
-	if p := n.process(); p != nil {
-		if loop, _, err := p.Ask(ctx); err != nil || loop > answerWithin {
-			l.checks.breaks("L3", "health check under load: the backend's loop last ran %s ago: %v", loop, err)
-			return false
+	l.inTime(timeLimit{"L3", "a health check", 100 * time.Millisecond}, func() lap {
+		var h *consensuspb.HealthResponse
+		check := measure(func() { h, err = n.health() })
+		if err != nil {
+			l.giveUp("L3", "a health check under load fails after %s: %v", check.took.Round(time.Millisecond), err)
 		}
-	}
+		if age := h.GetMaxLoopAgeMs(); age > uint64(answerWithin.Milliseconds()) && n.process() != nil {
+			l.giveUp("L3", "health check under load: the backend's loop last ran %d ms ago", age)
+		}
+		return check
+	})
 	return true
 }

@@ -12,7 +12,7 @@ var partitionCases = []Case{
 	{Number: 13, Name: "a leader is cut off", Level: 3, Nodes: 3, Rules: []string{"T5", "T2", "P3", "R1", "D3"}, Links: true, run: cutOff},
 	{Number: 13, Name: "a follower is cut off", Level: 3, Nodes: 3, Rules: []string{"PRE_VOTE", "D3"}, Links: true, run: followerCutOff},
 	{Number: 13, Name: "one-way links and bridges", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3"}, Links: true, run: oddPartitions, notOnStore: noPeers},
-	{Number: 13, Name: "a flapping network", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3", "T5"}, Links: true, run: flapping},
+	{Number: 13, Name: "a flapping network", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3"}, Links: true, run: flapping},
 	{Number: 14, Name: "slow links that break", Level: 3, Nodes: 3, Rules: []string{"S5", "S6", "D3", "P3"}, Links: true, run: slowLinks},
 	{Number: 19, Name: "linearizability under crashes", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, run: func(l *lab) { linearizable(l, crashes) }},
 	{Number: 19, Name: "linearizability under partitions", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, Links: true, run: func(l *lab) { linearizable(l, partitions) }},
@@ -25,31 +25,34 @@ var lost = []traffic{{cut: true}, {frozen: true}}
 func cutOff(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for i := range l.scale(4, 10, 50) {
-		l.load.commit(10, 4)
-		leader, at := l.cluster.leader()
-		l.cluster.links.isolate(leader, lost[i%2])
-		doomed := l.load.propose(leader, at.Term, l.load.command())
-		l.cluster.eventually("T5", "a leader that is cut off steps down", func() bool {
-			s := leader.leadership()
-			return s.Role != consensus.Leader && s.Role != consensus.LeaderReady
-		})
-		if r := l.load.await(doomed); r.Outcome == consensus.Committed {
-			l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
-		}
-		var next *node
-		l.cluster.eventually("T4", "the others elect a leader", func() bool {
-			next, at = readyAmong(l.cluster.others(leader))
-			return next != nil
-		})
-		l.load.pipeline(next, at, 1, 1)
-		highest := l.checks.highestCommitted()
-		if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil && index < highest {
-			l.checks.breaks("R1", "a replica that is cut off returned read index %d after the others had committed %d", index, highest)
-		}
-		l.cluster.links.heal()
-		l.load.commit(10, 4)
-		l.load.converge()
+		l.inTime(l.cluster.stepDownLimit(), func() lap { return cutOffOnce(l, lost[i%2]) })
 	}
+}
+
+// cutOffOnce isolates the leader until it has been replaced, and returns how long it took to step down.
+func cutOffOnce(l *lab, how traffic) lap {
+	l.load.commit(10, 4)
+	leader, at := l.cluster.leader()
+	l.cluster.links.isolate(leader, how)
+	doomed := l.load.propose(leader, at.Term, l.load.command())
+	stepDown := l.cluster.awaitStepDown("a leader that is cut off steps down", leader)
+	if r := l.load.await(doomed); r.Outcome == consensus.Committed {
+		l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
+	}
+	var next *node
+	l.cluster.eventually("T4", "the others elect a leader", func() bool {
+		next, at = readyAmong(l.cluster.others(leader))
+		return next != nil
+	})
+	l.load.pipeline(next, at, 1, 1)
+	highest := l.checks.highestCommitted()
+	if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil && index < highest {
+		l.checks.breaks("R1", "a replica that is cut off returned read index %d after the others had committed %d", index, highest)
+	}
+	l.cluster.links.heal()
+	l.load.commit(10, 4)
+	l.load.converge()
+	return stepDown
 }
 
 // replacedUnawares reads from a leader that has handed over but has not heard the result.

@@ -17,7 +17,7 @@ import (
 var storeCases = []Case{
 	{Number: 6, Name: "store: more proposals than the window takes", Level: 1, Nodes: 1, Rules: []string{"P2", "P6", "P3"}, Store: true, Links: true, run: overrunStore},
 	{Number: 37, Name: "store: the link breaks after COMMITTED", Level: 2, Nodes: 3, Rules: []string{"E1", "P3"}, Store: true, Links: true, run: breakAfterAnswer},
-	{Number: 37, Name: "store: the answer to a commit is lost", Level: 2, Nodes: 3, Rules: []string{"P3", "T5"}, Store: true, Links: true, run: loseAnswers},
+	{Number: 37, Name: "store: the answer to a commit is lost", Level: 2, Nodes: 3, Rules: []string{"P3"}, Store: true, Links: true, run: loseAnswers},
 	{Number: 37, Name: "store: an append arrives after its term", Level: 3, Nodes: 3, Rules: []string{"P1", "D2", "D3"}, Store: true, Process: true, Links: true, run: lateAppend},
 	{Number: 37, Name: "store: a deposed leader is asked to read", Level: 3, Nodes: 3, Rules: []string{"R1", "P1"}, Store: true, Process: true, Links: true, run: frozenLeader},
 	{Number: 37, Name: "store: slow and one-way links", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3"}, Store: true, Links: true, run: oddStoreLinks},
@@ -203,49 +203,48 @@ func oddStoreLinks(l *lab) {
 func storeOutage(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for round := range l.scale(2, 4, 10) {
-		l.load.commit(10, 4)
-		for _, n := range l.cluster.nodes {
-			l.cluster.links.isolate(n, lost[round%2])
-		}
-		for _, n := range l.cluster.nodes {
-			l.cluster.eventually("T5", "a leader without its store steps down", func() bool { return n.leadership().Role != consensus.LeaderReady })
-			l.cluster.eventually("E3", "Health has a store_problem during an outage", func() bool { return storeHealth(l, n).GetStoreProblem() != "" })
-			if kind := storeHealth(l, n).GetStoreProblemKind(); kind == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_LOST {
-				l.giveUp("E3", "replica %d reports an outage of its store as %s, so operators would be told to restore the cluster", n.id, kind)
-			}
-		}
-		starting := l.cluster.nodes[round%3]
-		starting.kill()
-		starting.impatient = true
-		err := starting.tryStart(consensus.OpenRecover)
-		starting.impatient = false
-		if err != nil && !errors.Is(err, consensus.ErrStoreUnreachable) {
-			l.giveUp("E3", "replica %d starts while its store is unreachable, and does not answer STORE_UNREACHABLE: %v", starting.id, err)
-		}
-		l.cluster.links.heal()
-		if !starting.up() {
-			starting.start(consensus.OpenRecover)
-		}
-		l.load.commit(10, 4)
-		l.load.converge()
-		for _, n := range l.cluster.nodes {
-			l.cluster.eventually("E3", "the store_problem ends with the outage", func() bool {
-				health := storeHealth(l, n)
-				return health.GetStoreProblem() == "" && health.GetStoreProblemKind() == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED
-			})
+		l.inTime(l.cluster.stepDownLimit(), func() lap { return loseStore(l, lost[round%2], l.cluster.nodes[round%3]) })
+	}
+}
+
+// loseStore is one outage. It returns how long the leader took to step down.
+func loseStore(l *lab, how traffic, starting *node) lap {
+	l.load.commit(10, 4)
+	for _, n := range l.cluster.nodes {
+		l.cluster.links.isolate(n, how)
+	}
+	stepDown := l.cluster.awaitStepDown("a leader without its store steps down", l.cluster.nodes...)
+	for _, n := range l.cluster.nodes {
+		l.cluster.eventually("E3", "Health has a store_problem during an outage", func() bool { return storeHealth(l, n).GetStoreProblem() != "" })
+		if kind := storeHealth(l, n).GetStoreProblemKind(); kind == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_LOST {
+			l.giveUp("E3", "replica %d reports an outage of its store as %s, so operators would be told to restore the cluster", n.id, kind)
 		}
 	}
+	starting.kill()
+	starting.impatient = true
+	err := starting.tryStart(consensus.OpenRecover)
+	starting.impatient = false
+	if err != nil && !errors.Is(err, consensus.ErrStoreUnreachable) {
+		l.giveUp("E3", "replica %d starts while its store is unreachable, and does not answer STORE_UNREACHABLE: %v", starting.id, err)
+	}
+	l.cluster.links.heal()
+	if !starting.up() {
+		starting.start(consensus.OpenRecover)
+	}
+	l.load.commit(10, 4)
+	l.load.converge()
+	for _, n := range l.cluster.nodes {
+		l.cluster.eventually("E3", "the store_problem ends with the outage", func() bool {
+			health := storeHealth(l, n)
+			return health.GetStoreProblem() == "" && health.GetStoreProblemKind() == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED
+		})
+	}
+	return stepDown
 }
 
 // storeHealth returns what n says during or after an outage.
 func storeHealth(l *lab, n *node) *consensuspb.HealthResponse {
-	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
-	defer cancel()
-	rpc, err := n.client().RPC()
-	var health *consensuspb.HealthResponse
-	if err == nil {
-		health, err = rpc.Health(ctx, &consensuspb.HealthRequest{})
-	}
+	health, err := n.health()
 	if err != nil {
 		l.giveUp("E3", "replica %d does not answer Health during or after an outage of its store: %v", n.id, err)
 	}

@@ -69,7 +69,7 @@ func failSyncsOf(l *lab, n *node, path string, onlyLog bool) {
 	})
 	if !reached {
 		n.kill()
-		l.notRun("the plugin stopped syncing %s before the fault", filepath.Base(path))
+		l.notRun("%s: it stopped syncing %s before the fault", faultMissed, filepath.Base(path))
 	}
 	if onlyLog && last.Outcome == consensus.Committed {
 		reportEarly(l, n, "S2", "%s, and a proposal is committed at %d", why, last.Index)

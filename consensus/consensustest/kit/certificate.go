@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,10 +46,13 @@ type Certificate struct {
 }
 
 // Certificate returns the certificate that the report earns. It fails unless every case of the level was selected, all
-// runnable cases passed, and every attack was set up. The certificate's level is lower than the report's if the backend
+// runnable cases passed, and all could be set up. The certificate's level is lower than the report's if the backend
 // supports too few replicas for that level.
 func (r *Report) Certificate() (Certificate, error) {
 	switch {
+	case r.Incomplete():
+		first := r.decisive()[slices.IndexFunc(r.decisive(), Result.wasNotSetUp)]
+		return Certificate{}, fmt.Errorf("the case %q was not run: %s", first.Case, first.Skipped)
 	case r.Partial:
 		return Certificate{}, errors.New("not every case of the level was run")
 	case !r.Passed():
@@ -56,9 +60,6 @@ func (r *Report) Certificate() (Certificate, error) {
 	}
 	var notRun, inapplicable []string
 	for _, one := range r.Results {
-		if strings.HasPrefix(one.Skipped, notSetUp) {
-			return Certificate{}, fmt.Errorf("the attack %q was not run: %s", one.Case, one.Skipped)
-		}
 		if one.NotApplicable() {
 			inapplicable = append(inapplicable, one.Case.String()+": "+strings.TrimPrefix(one.Skipped, notApplicable))
 		} else if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level

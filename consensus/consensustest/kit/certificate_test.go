@@ -25,7 +25,7 @@ func sampleReport() *Report {
 				Case: Case{Number: 28, Name: "performance card, one replica", Level: 1, Nodes: 1, Rules: []string{"P3"}}, Duration: time.Second,
 				Figures: map[string]float64{"commit_p99_ms": 3.25, "commit_p50_ms": 1},
 			},
-			{Case: Case{Number: 9, Name: "elections", Level: 2, Nodes: 3, Rules: []string{"T1", "T2"}}, Duration: 4 * time.Second},
+			{Case: Case{Number: 9, Name: "elections", Level: 2, Nodes: 3, Rules: []string{"T1", "T2", "T5"}}, Duration: 4 * time.Second, Times: []Timed{{"T5", "stepping down", 0.31, 0.4}}},
 			{Case: Case{Number: 26, Name: "an upgrade in place", Level: 1, Nodes: 1, Rules: []string{"V5", "P3"}}, Skipped: "no earlier version was given"},
 		},
 		TopicResults: []Result{{Case: topicCases[0], Duration: 2 * time.Second}},

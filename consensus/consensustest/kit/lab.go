@@ -35,6 +35,7 @@ func (l *lab) runCase(c Case, cancel func()) {
 		defer l.recovered()
 		l.cluster.form(c)
 		c.run(l)
+		l.cluster.requireUsedLinks()
 	}()
 	l.note("the case ends")
 	l.timeline.end()

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"cmp"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/links"
@@ -34,6 +35,7 @@ func (t traffic) link() links.Traffic {
 type network struct {
 	proxies  *links.Network
 	timeline *timeline
+	impaired atomic.Bool // the case has changed a link between replicas
 }
 
 // newNetwork returns a network in which each member has a single address, if shared is set.
@@ -41,7 +43,7 @@ func newNetwork(shared bool, pids func() map[uint64]int, tl *timeline) *network 
 	if !shared {
 		pids = nil
 	}
-	return &network{links.New(pids), tl}
+	return &network{proxies: links.New(pids), timeline: tl}
 }
 
 // connect creates any missing proxies for nodes.
@@ -65,6 +67,7 @@ func (w *network) set(from, to *node, t traffic) {
 }
 
 func (w *network) apply(from, to *node, t traffic) {
+	w.impaired.Store(true)
 	w.proxies.Set(from.id, to.id, t.link())
 }
 
@@ -103,6 +106,21 @@ func (w *network) discard(n *node, peers ...*node) {
 }
 
 func (w *network) forwarded(from, to *node) uint64 { return w.proxies.Forwarded(from.id, to.id) }
+
+// requireUsedLinks takes the verdict from a case whose faults have hit no traffic.
+func (cl *cluster) requireUsedLinks() {
+	if cl.links == nil || !cl.links.impaired.Load() {
+		return
+	}
+	for _, from := range cl.nodes {
+		for _, to := range cl.nodes {
+			if cl.links.forwarded(from, to) > 0 {
+				return
+			}
+		}
+	}
+	cl.t.notRun("%s; it needs to reach its peers over TCP at their member addresses", bypassed)
+}
 
 func (w *network) heal() {
 	w.timeline.note("all traffic passes")

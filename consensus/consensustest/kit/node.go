@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensuspb"
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
@@ -54,6 +55,7 @@ type node struct {
 	late    bool     // its process started after the case had failed, so its errors explain nothing
 	replica Replica  // nil while it is down
 	state   *machine
+	heard   uint64        // the commit index of the last batch
 	moved   chan struct{} // closed when state advances
 }
 
@@ -204,10 +206,18 @@ func (n *node) signal(sig syscall.Signal) {
 func (n *node) shutDown() {
 	n.end(func(r Replica) {
 		n.t.note("replica %d is stopped", n.id)
-		if p, ok := r.(Process); ok && hasExited(p) {
+		p, isProcess := r.(Process)
+		if isProcess && hasExited(p) {
 			n.cluster.exits.note(n.id, p)
 			r.Kill() // frees its resources
-		} else if err := r.Stop(); err != nil && !crashedFirst(r) {
+			return
+		}
+		began := time.Now()
+		err := r.Stop() // it fails if the process outlasts its grace
+		if isProcess {
+			n.t.observed(timeLimit{"L6", "stopping", stopGrace}, time.Since(began))
+		}
+		if err != nil && !crashedFirst(r) {
 			n.t.checks.breaks("L6", "replica %d: %v", n.id, err)
 		}
 	})
@@ -306,6 +316,7 @@ func (n *node) take(who life, b consensus.Batch) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.heard = b.Commit
 	close(n.moved)
 	n.moved = make(chan struct{})
 	return nil
@@ -340,6 +351,13 @@ func (n *node) applied() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.state.Index
+}
+
+// hasHeardOf reports whether a batch has told the host that index is committed.
+func (n *node) hasHeardOf(index uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.heard >= index
 }
 
 // hasApplied reports whether the replica has delivered a command to its host.
@@ -422,4 +440,15 @@ func (n *node) readIndex(d time.Duration) (index, term uint64, err error) {
 	ctx, cancel := context.WithTimeout(n.t.ctx, d)
 	defer cancel()
 	return c.ReadIndex(ctx, consensus.Metadata)
+}
+
+// health makes a health check.
+func (n *node) health() (*consensuspb.HealthResponse, error) {
+	rpc, err := n.client().RPC()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(n.t.ctx, n.t.opts.Patience)
+	defer cancel()
+	return rpc.Health(ctx, &consensuspb.HealthRequest{})
 }

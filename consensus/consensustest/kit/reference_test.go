@@ -37,6 +37,9 @@ type mutation struct {
 	noAnswer           bool // every fiftieth proposal has no outcome
 	readyEarly         bool // ready before an entry of the term is committed
 	neverStepsDown     bool // a leader without followers stays leader
+	stepsDownLate      bool // a leader without followers stays leader for lateBy
+	reportsLate        bool // every delivery takes lateBy
+	slowHealth         bool // every health check takes lateBy
 	staleReads         bool // a read index without a quorum check
 	halfSnapshots      bool // a partial snapshot is visible
 	keepsNothing       bool // a snapshot drops entries above it
@@ -65,6 +68,9 @@ type mutation struct {
 	refuses     bool // every other read index and change is refused, as by a leader that is stepping down
 	idleEntries bool // an INTERNAL entry follows every status and read index
 }
+
+// lateBy is well beyond the time limits of T5, D6 and L3.
+const lateBy = 5 * time.Second
 
 // reference simulates replicas in one process: their durable state, which of them are up, and an appointed leader. It
 // runs no consensus protocol, but obeys every rule unless mutated.
@@ -103,6 +109,7 @@ type cluster struct {
 	commit   uint64
 	proposed int
 	asked    int           // number of chances to refuse so far
+	overdue  bool          // see stepsDownLate
 	stuck    int           // number of stalled disks; see notice
 	changed  chan struct{} // closed at every change
 }
@@ -264,7 +271,16 @@ func (b *replica) Stop(ctx context.Context) error {
 // settle elects a leader if there is none and catches up all replicas. The caller holds mu.
 func (c *cluster) settle() {
 	quorum := c.quorum()
-	if c.leader != 0 && (!quorum || c.connected()[c.leader] == nil || !c.counts(c.leader)) && !c.wrong.neverStepsDown {
+	if c.wrong.stepsDownLate && c.leader != 0 && !quorum && !c.overdue {
+		c.overdue = true
+		time.AfterFunc(lateBy, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.leader, c.overdue = 0, false
+			c.settle()
+		})
+	}
+	if c.leader != 0 && (!quorum || c.connected()[c.leader] == nil || !c.counts(c.leader)) && !c.wrong.neverStepsDown && !c.overdue {
 		c.leader = 0
 	}
 	if c.leader == 0 && quorum && len(c.members) > 0 && !c.wrong.neverElects {
@@ -425,6 +441,11 @@ func (b *replica) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-
 	c := b.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.wrong.reportsLate && from > 102 && from <= c.commit { // the entries before these test other rules
+		c.mu.Unlock()
+		<-time.After(lateBy)
+		c.mu.Lock()
+	}
 	d := c.disks[b.id]
 	commit := min(c.commit, d.last())
 	if c.wrong.deliverUncommitted {
@@ -546,6 +567,12 @@ func (b *replica) Status() consensus.Status {
 	return consensus.Status{Leadership: l, Peers: c.peersOf(b.id), FirstIndex: d.first, LastIndex: d.last(), CommitIndex: min(c.commit, d.last()), SnapshotIndex: d.meta.Index}
 }
 
-func (b *replica) LoopAge() (time.Duration, time.Duration) { return 0, 0 }
-func (b *replica) Close() error                            { return b.Stop(context.Background()) }
-func (b *replica) Destroy() error                          { return b.Close() }
+func (b *replica) LoopAge() (time.Duration, time.Duration) {
+	if b.r.wrong.slowHealth {
+		<-time.After(lateBy)
+	}
+	return 0, 0
+}
+
+func (b *replica) Close() error   { return b.Stop(context.Background()) }
+func (b *replica) Destroy() error { return b.Close() }

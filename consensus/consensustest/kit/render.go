@@ -24,6 +24,7 @@ type resultJSON struct {
 	Seconds  float64            `json:"seconds"`
 	Findings []Finding          `json:"findings,omitempty"`
 	Figures  map[string]float64 `json:"figures,omitempty"`
+	Times    []Timed            `json:"times,omitempty"`
 	// LastWords holds the plugins' last errors on stderr.
 	LastWords []string `json:"last_words,omitempty"`
 	Timeline  []Event  `json:"timeline,omitempty"`
@@ -34,7 +35,7 @@ func (r Result) json() resultJSON {
 	out := resultJSON{
 		Number: r.Case.Number, Name: r.Case.Name, Level: r.Case.Level, Rules: r.Case.Rules, Status: "passed",
 		NotRun: r.Skipped, Seconds: r.Duration.Seconds(), Findings: r.Findings, Figures: r.Figures, LastWords: r.LastWords,
-		Timeline: r.Timeline, Repeat: r.Repeat,
+		Timeline: r.Timeline, Repeat: r.Repeat, Times: r.Times,
 	}
 	switch {
 	case r.NotApplicable():
@@ -215,8 +216,13 @@ func (r Result) junit(backend string) junitCase {
 		}
 		c.Failure = &junitNote{Message: lines[0], Type: cmp.Or(strings.Join(r.BrokenRules(), " "), startRule), Text: strings.Join(lines, "\n")}
 	}
-	if r.Skipped != "" {
+	if r.wasNotSetUp() {
+		c.Failure = &junitNote{Message: r.Skipped, Type: "not set up"}
+	} else if r.Skipped != "" {
 		c.Skipped = &junitNote{Message: r.Skipped}
+	}
+	for _, t := range r.Times {
+		c.Out += fmt.Sprintf("%s: %s\n", t.Rule, t)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Figures)) {
 		c.Out += fmt.Sprintf("%s %.2f\n", name, r.Figures[name])
@@ -232,10 +238,14 @@ func page() *template.Template {
 		"loads":      func(r *Report) []Load { return Loads(r.Limits, r.Carried()) },
 		"notOffered": func(r *Report) string { return strings.Join(r.notOffered(), ", ") },
 		"verdict": func(r *Report) string {
-			if r.Passed() {
+			switch {
+			case r.Passed():
 				return "passed"
+			case r.Incomplete():
+				return "not judged"
+			default:
+				return "failed"
 			}
-			return "failed"
 		},
 	}).Parse(`<!doctype html>
 <html lang="en">
@@ -253,7 +263,7 @@ SHA-256 <code>{{.SHA256}}</code></p>
 <p>Not offered: {{.}}</p>
 {{- end}}
 <p>{{.Verdict}}</p>
-{{- if .Passed}}{{range .NotShown}}
+{{- if or .Passed .Incomplete}}{{range .NotShown}}
 <p class="idle">This run does not show {{.}}.</p>
 {{- end}}{{end}}
 <h2>Rules</h2>
@@ -274,7 +284,7 @@ SHA-256 <code>{{.SHA256}}</code></p>
 </html>
 {{define "rules"}}<table>
 <tr><th>Rule</th><th>Result</th></tr>
-{{range .}}<tr{{if .Broken}} class="bad"{{else if not .Judged}} class="idle"{{end}}><td>{{.Rule}}</td><td>{{.Verdict}}{{with .Statement}}<br>{{.}}{{end}}</td></tr>
+{{range .}}<tr{{if .Broken}} class="bad"{{else if or .NotSetUp (not .Judged)}} class="idle"{{end}}><td>{{.Rule}}</td><td>{{.Verdict}}{{with .Statement}}<br>{{.}}{{end}}</td></tr>
 {{end}}</table>{{end}}
 {{- define "cases"}}<table>
 <tr><th>Case</th><th>Rules</th><th>Time</th><th>Result</th></tr>

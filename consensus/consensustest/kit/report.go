@@ -67,10 +67,15 @@ func (r *Report) decisive() []Result {
 	return r.Results
 }
 
-// Passed reports whether at least one case ran and none found a violation. Topic cases count only if no other case was
-// selected.
+// Passed reports whether at least one case ran, none found a violation, and all could be set up. Topic cases count only if
+// no other case was selected.
 func (r *Report) Passed() bool {
-	return !r.Idle() && !slices.ContainsFunc(r.decisive(), Result.Failed)
+	return !r.Idle() && !r.Incomplete() && !slices.ContainsFunc(r.decisive(), Result.Failed)
+}
+
+// Incomplete reports whether no case found a violation, but some could not be set up.
+func (r *Report) Incomplete() bool {
+	return slices.ContainsFunc(r.decisive(), Result.wasNotSetUp) && !slices.ContainsFunc(r.decisive(), Result.Failed)
 }
 
 // Idle reports whether no case was run.
@@ -104,6 +109,10 @@ type RuleResult struct {
 	// NotOffered reports that the rule is a capability that the backend does not claim. A case may still have checked that
 	// the backend refuses its use.
 	NotOffered bool `json:"not_offered,omitempty"`
+	// NotSetUp is the number of cases that check the rule, but could not be set up.
+	NotSetUp int `json:"not_set_up,omitempty"`
+	// Times holds the longest observed times, if the rule has a time limit.
+	Times []Timed `json:"times,omitempty"`
 }
 
 // Verdict summarizes the result in a few words.
@@ -121,11 +130,23 @@ func (r RuleResult) Verdict() string {
 		return r.NotRun[0]
 	case r.Judged == 0:
 		return "not run: " + strings.Join(r.NotRun, "; ")
-	case r.Judged == 1:
-		return "ok, 1 case"
+	case r.NotSetUp > 0:
+		return fmt.Sprintf("not judged: %s could not be set up; ok in %s%s", countCases(r.NotSetUp), countCases(r.Judged), r.timesText())
 	default:
-		return fmt.Sprintf("ok, %d cases", r.Judged)
+		return "ok, " + countCases(r.Judged) + r.timesText()
 	}
+}
+
+// timesText returns what follows the verdict on a rule with a time limit.
+func (r RuleResult) timesText() string {
+	if len(r.Times) == 0 && slices.Contains(timedRules, r.Rule) {
+		return "; its time limit was not measured"
+	}
+	var text strings.Builder
+	for _, t := range r.Times {
+		fmt.Fprintf(&text, "; %s", t)
+	}
+	return text.String()
 }
 
 // Rules returns the rules of the level's cases in order, whether or not they could be checked.
@@ -154,6 +175,12 @@ func (r *Report) rulesOf(results []Result) []RuleResult {
 			case !slices.Contains(r.NotRun, why):
 				r.NotRun = append(r.NotRun, why)
 			}
+			if one.wasNotSetUp() {
+				get(rule).NotSetUp++
+			}
+		}
+		for _, t := range one.Times {
+			get(t.Rule).Times = keepWorst(get(t.Rule).Times, t)
 		}
 		for _, rule := range one.BrokenRules() {
 			get(rule).Statement = statements[rule]

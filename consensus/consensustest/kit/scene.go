@@ -23,9 +23,6 @@ const (
 	patientTimeouts = 200
 )
 
-// notSetUp begins the reason why an attack was not run.
-const notSetUp = "the situation could not be set up"
-
 // scene is one attempt to bring about a situation in which a mistake in the algorithm breaks a rule. A step of the set-up
 // that does not succeed is never a finding: it ends the attempt. Only the case's goroutine uses a scene.
 type scene struct {

@@ -11,7 +11,7 @@ const (
 )
 
 // machineStalls is the reason given for cutting a case short on such a machine.
-const machineStalls = "the machine stalls repeatedly"
+const machineStalls = notSetUp + ": the machine stalls repeatedly"
 
 // persists fails the case if window repeatedly finds unexpected elections. window returns the problem, or "", and
 // whether this process stalled.

@@ -88,6 +88,15 @@ func (cl *cluster) formOnStore(c Case) {
 	}
 }
 
+// lacksLink reports whether c needs a link to the store, but the options have no address for one.
+func (c Case) lacksLink(o Options, d consensus.Description) bool {
+	if !c.Links || !d.OnStore() {
+		return false
+	}
+	found, err := redirect.HasAddress(o.Backend, d.ConfigSchema)
+	return err == nil && !found // linkToStore reports the error
+}
+
 // linkToStore puts proxies of its own between n and the store.
 func (cl *cluster) linkToStore(n *node) {
 	options, err := redirect.Options(cl.t.opts.Backend, cl.described.ConfigSchema, func(target string) string {
@@ -101,9 +110,8 @@ func (cl *cluster) linkToStore(n *node) {
 
 // setStore changes how n's requests to the store are treated, and the answers.
 func (w *network) setStore(n *node, requests, answers traffic) {
-	if n.up() && w.proxies.Forwarded(n.id, theStore) == 0 {
-		n.t.notRun("%s: replica %d does not reach its store through the kit's proxy; give the store's TCP address in the options, "+
-			"as a URL or as host:port", notSetUp, n.id)
+	if n.lives > 0 && w.proxies.Forwarded(n.id, theStore) == 0 {
+		n.t.notRun("%s; it needs to reach its store at the TCP address in its options, which the kit replaces", bypassed)
 	}
 	w.timeline.note("traffic from replica %d to the store %s, and traffic back %s", n.id, requests, answers)
 	w.proxies.Set(n.id, theStore, requests.link())

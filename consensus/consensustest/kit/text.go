@@ -62,7 +62,7 @@ func (r *Report) body() string {
 	if stated := stateRules(brokenRules(all)); len(stated) > 0 {
 		fmt.Fprintf(&b, "\nThe backend breaks\n  - %s\n", strings.Join(stated, "\n  - "))
 	}
-	if r.Passed() && !r.Partial {
+	if r.Incomplete() || (r.Passed() && !r.Partial) {
 		fmt.Fprintf(&b, "\nThis run does not show\n  - %s\n", strings.Join(r.NotShown(), "\n  - "))
 	}
 	return b.String()

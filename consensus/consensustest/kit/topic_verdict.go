@@ -36,7 +36,7 @@ func (v TopicsVerdict) String() string {
 }
 
 // CarriesTopics returns the verdict. A backend earns it if its description allows topics, every topic case passed, and
-// no other case failed.
+// no other case failed or could not be set up.
 func (r *Report) CarriesTopics() TopicsVerdict {
 	if r.unfitForTopics != "" {
 		return TopicsVerdict{TopicsNo, r.unfitForTopics}
@@ -50,6 +50,9 @@ func (r *Report) CarriesTopics() TopicsVerdict {
 	}
 	if slices.ContainsFunc(all, Result.Failed) {
 		return TopicsVerdict{TopicsNotJudged, "a case failed because of this machine"}
+	}
+	if unset := casesWhere(r.Results, Result.wasNotSetUp); len(unset) > 0 {
+		return TopicsVerdict{TopicsNotJudged, countCases(len(unset)) + " could not be set up"}
 	}
 	if len(r.TopicResults) == 0 && r.Level < topicsLevel {
 		return TopicsVerdict{TopicsNotJudged, fmt.Sprintf("the topic cases run at level %d and above", topicsLevel)}

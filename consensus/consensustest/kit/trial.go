@@ -26,6 +26,7 @@ type trial struct {
 
 	mu      sync.Mutex
 	figures map[string]float64
+	times   []Timed
 }
 
 // machineRule is the pseudo-rule of findings for which the machine, not the backend, is at fault.

@@ -2,14 +2,12 @@ package kit
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 )
 
 // Version is the version of the kit. It grows when the kit finds a kind of mistake that it did not find before. Version 2
 // attacks the algorithm; version 3 damages every file and fails real syncs; version 4 finds leaders that lose their terms
-// under load. The certificates of version 1 name no version.
-const Version = 4
+// under load; version 5 measures the time limits. The certificates of version 1 name no version.
+const Version = 5
 
 // Verdict returns the outcome of the run in one line.
 func (r *Report) Verdict() string {
@@ -18,16 +16,13 @@ func (r *Report) Verdict() string {
 	if r.Quick {
 		quick = " (quick)"
 	}
-	unset := 0
-	for _, one := range r.decisive() {
-		if one.wasNotSetUp() {
-			unset++
-		}
-	}
+	unset := casesWhere(r.decisive(), Result.wasNotSetUp)
 	var verdict string
 	switch failed := failures(r.decisive()); {
 	case failed != "":
 		return fmt.Sprintf("FAILED %s%s: %s", level, quick, failed)
+	case len(unset) > 0:
+		return fmt.Sprintf("NOT JUDGED at %s%s: %s could not be set up", level, quick, countCases(len(unset)))
 	case r.Idle():
 		return fmt.Sprintf("NOT JUDGED at %s%s: no case was run", level, quick)
 	case r.topicsRequired && !r.CarriesTopics().Earned():
@@ -39,15 +34,10 @@ func (r *Report) Verdict() string {
 	default:
 		verdict = "PASSED " + level + quick
 	}
-	if unset > 0 {
-		verdict += fmt.Sprintf("; %s could not be set up", countCases(unset))
+	if evaded := casesWhere(r.decisive(), Result.wasEvaded); len(evaded) > 0 {
+		verdict += fmt.Sprintf("; not judged in %s", countCases(len(evaded)))
 	}
 	return verdict
-}
-
-// wasNotSetUp reports whether the case applies to the backend, but never reached its situation.
-func (r Result) wasNotSetUp() bool {
-	return slices.ContainsFunc([]string{notSetUp, faultMissed, logKept}, func(why string) bool { return strings.HasPrefix(r.Skipped, why) })
 }
 
 func countCases(n int) string {
@@ -68,8 +58,31 @@ func (r *Report) levelReached() int {
 	return level
 }
 
-// NotShown lists what a pass of this run does not show. Each item continues the words "it does not show".
+// NotShown lists what this run does not show, although it has found nothing. Each item continues the words "it does not
+// show".
 func (r *Report) NotShown() []string {
+	list := r.beyondTheLevel()
+	if why := r.withoutLink(); why != "" {
+		list = append(list, why)
+	}
+	for _, one := range r.Results {
+		missedAttack := one.Case.Number == attackNumber && one.Skipped != "" && !one.NotApplicable() && r.levelReached() >= 2
+		if missedAttack || one.wasEvaded() || (one.wasNotSetUp() && one.Skipped != noLink) {
+			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
+		}
+	}
+	for _, rule := range r.Rules() {
+		for _, t := range rule.Times {
+			if t.late() && len(rule.Broken) == 0 {
+				list = append(list, fmt.Sprintf("that the backend keeps the time limit of %s: %s, which a busy machine may explain", t.Rule, t))
+			}
+		}
+	}
+	return list
+}
+
+// beyondTheLevel lists what no run of this level and form shows.
+func (r *Report) beyondTheLevel() []string {
 	level := r.levelReached()
 	if level < 2 {
 		return []string{"anything about replication or elections: level 1 runs one replica"}
@@ -80,17 +93,13 @@ func (r *Report) NotShown() []string {
 	}
 	if r.onStore() {
 		list[0] = "that the store keeps what it has committed through crashes, power cuts and failovers, or frees its disk space: " + storesDisks
+		list = append(list, "that reads never come from a cache or a standby: the driver's test looks for that")
 	}
 	if level < 3 {
 		list = append(list, "that commits, reads and membership changes are safe under partitions and frozen processes: that takes level 3")
 	}
 	if r.Quick {
 		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
-	}
-	for _, one := range r.Results {
-		if one.Case.Number == attackNumber && one.Skipped != "" && !one.NotApplicable() || one.wasNotSetUp() {
-			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
-		}
 	}
 	return list
 }

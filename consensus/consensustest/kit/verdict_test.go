@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -13,8 +14,8 @@ func TestVerdict(t *testing.T) {
 		change func(*Report)
 	}{
 		{"PASSED level 3 (quick)", func(*Report) {}},
-		{"PASSED level 3; 1 case could not be set up", func(r *Report) { r.Quick = false; r.Add(unset) }},
-		{"PASSED level 3 (quick); 2 cases could not be set up", func(r *Report) { r.Add(Result{Skipped: faultMissed}); r.Add(Result{Skipped: logKept}) }},
+		{"NOT JUDGED at level 3: 1 case could not be set up", func(r *Report) { r.Quick = false; r.Add(unset) }},
+		{"PASSED level 3 (quick); not judged in 2 cases", func(r *Report) { r.Add(Result{Skipped: faultMissed}); r.Add(Result{Skipped: logKept}) }},
 		{"PASSED the selected cases of level 3 (quick)", func(r *Report) { r.Partial = true }},
 		{"PASSED level 1 (quick); level 3 needs three replicas", func(r *Report) { r.Members, r.Results[2].Skipped = 1, "it needs 3 replicas" }},
 		{"FAILED level 3 (quick): T2 broken in 1 case", func(r *Report) { *r = *failedReport() }},
@@ -23,7 +24,8 @@ func TestVerdict(t *testing.T) {
 			r.Add(Result{Findings: []Finding{{Rule: machineRule}}})
 		}},
 		{"FAILED level 3 (quick) with --topics require: not every topic case was selected", func(r *Report) { r.topicsRequired = true }},
-		{"NOT JUDGED at level 3 (quick): no case was run", func(r *Report) { r.Results = []Result{unset} }},
+		{"NOT JUDGED at level 3 (quick): no case was run", func(r *Report) { r.Results = r.Results[3:] }},
+		{"FAILED level 3 (quick): T2 broken in 1 case", func(r *Report) { *r = *failedReport(); r.Add(unset) }},
 	} {
 		r := sampleReport()
 		tt.change(r)
@@ -33,11 +35,26 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-func TestAnAttackThatWasNotSetUpEarnsNoCertificate(t *testing.T) {
-	r := sampleReport()
-	r.Add(Result{Case: attackCases[0], Skipped: notSetUp})
-	if _, err := r.Certificate(); err == nil || !strings.Contains(err.Error(), "36 a long stale tail") {
-		t.Errorf("got %v, want a refusal that names the attack", err)
+func TestACaseThatWasNotSetUpCertifiesNothing(t *testing.T) {
+	for _, why := range []string{notSetUp + " in 8 attempts", machineStalls, noLink, bypassed} {
+		r := topicsReport()
+		r.Add(Result{Case: Case{Number: 13, Name: "cut", Rules: []string{"T2"}}, Skipped: why})
+		if _, err := r.Certificate(); err == nil || !strings.Contains(err.Error(), "13 cut") {
+			t.Errorf("%s: got %v, want a refusal that names the case", why, err)
+		}
+		var out strings.Builder
+		if err := errors.Join(r.WriteJSON(&out), r.WriteJUnit(&out), r.WriteHTML(&out)); err != nil {
+			t.Fatal(err)
+		}
+		out.WriteString(r.Text())
+		for _, want := range []string{
+			`"passed": false`, `failures="1"`, ": not judged, level 3", "can carry topics: not judged: 1 case could not be set up",
+			"T2               not judged: 1 case could not be set up; ok in 1 case", "This run does not show\n",
+		} {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%s: the reports lack %q:\n%s", why, want, &out)
+			}
+		}
 	}
 }
 

@@ -19,6 +19,7 @@
     </testcase>
     <testcase name="09 elections" classname="my-raft.level2" time="4">
       <failure message="T2: replicas 1 &amp; 2 both lead in term &#34;3&#34; &lt;again&gt;" type="T2 kit">T2: replicas 1 &amp; 2 both lead in term &#34;3&#34; &lt;again&gt;&#xA;kit: a panic&#xA;of two lines&#xA;rule T2: At most one replica leads in a term.&#xA;stderr of replica 2: WARN no quorum term=3&#xA;  0.250s  replica 1 is killed&#xA;  1.500s  T2 is broken&#xA;repeat it: quorate plugin verify ./my-raft --seed 7 --only &#39;09 elections&#39;</failure>
+      <system-out>T5: stepping down took up to 0.310 s (limit 0.4 s)&#xA;</system-out>
     </testcase>
     <testcase name="26 an upgrade in place" classname="my-raft.level1" time="0">
       <skipped message="no earlier version was given"></skipped>

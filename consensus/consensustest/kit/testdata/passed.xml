@@ -17,7 +17,9 @@
     <testcase name="28 performance card, one replica" classname="my-raft.level1" time="1">
       <system-out>commit_p50_ms 1.00&#xA;commit_p99_ms 3.25&#xA;</system-out>
     </testcase>
-    <testcase name="09 elections" classname="my-raft.level2" time="4"></testcase>
+    <testcase name="09 elections" classname="my-raft.level2" time="4">
+      <system-out>T5: stepping down took up to 0.310 s (limit 0.4 s)&#xA;</system-out>
+    </testcase>
     <testcase name="26 an upgrade in place" classname="my-raft.level1" time="0">
       <skipped message="no earlier version was given"></skipped>
     </testcase>
