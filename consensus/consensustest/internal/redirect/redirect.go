@@ -16,8 +16,8 @@ import (
 const hostPattern = `(?:\[[0-9a-fA-F:]+\]|[\w.-]+)`
 
 var (
-	// urlHosts matches a URL's scheme, its user, and its one or more hosts.
-	urlHosts = regexp.MustCompile(`([a-zA-Z][\w+.-]*)://([^/?#\s]*@)?(` + hostPattern + `(?::\d+)?(?:,` + hostPattern + `:\d+)*)`)
+	// urlHosts matches a URL's scheme, its user, and its hosts. They are optional, or a user without one would pass for a host.
+	urlHosts = regexp.MustCompile(`([a-zA-Z][\w+.-]*)://([^/?#\s]*@)?(` + hostPattern + `(?::\d+)?(?:,` + hostPattern + `:\d+)*)?`)
 	// bareHosts matches a value that is only a list of addresses.
 	bareHosts = regexp.MustCompile(`^` + hostPattern + `:\d+(?:, ?` + hostPattern + `:\d+)*$`)
 	// hostKeyword and portKeyword match the parts of a connection string of libpq.
@@ -90,6 +90,9 @@ func redirectText(text string, mayBePassword bool, proxy func(string) string) st
 	}
 	return urlHosts.ReplaceAllStringFunc(text, func(url string) string {
 		parts := urlHosts.FindStringSubmatch(url)
+		if parts[3] == "" {
+			return url
+		}
 		return parts[1] + "://" + parts[2] + redirectHosts(parts[3], defaultPorts[strings.ToLower(parts[1])], proxy)
 	})
 }

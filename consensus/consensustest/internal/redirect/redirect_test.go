@@ -29,6 +29,7 @@ func TestOptions(t *testing.T) {
 		{`{"db":"localhost:6379"}`, `{"db":"127.0.0.1:1"}`, "localhost:6379"},
 		{`{"db":"admin:1234"}`, `{"db":"admin:1234"}`, ""},
 		{`{"url":"sqlite:///var/lib/store.db"}`, `{"url":"sqlite:///var/lib/store.db"}`, ""},
+		{`{"url":"postgres://me:1234@/q"}`, `{"url":"postgres://me:1234@/q"}`, ""},
 		{`{"password":"abc:123","size":12345678901234567890}`, `{"password":"abc:123","size":12345678901234567890}`, ""},
 		{`{"url":"postgres:///q?host=/run/postgresql"}`, `{"url":"postgres:///q?host=/run/postgresql"}`, ""},
 	} {
