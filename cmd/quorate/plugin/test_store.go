@@ -20,7 +20,7 @@ func newTestStore() *cobra.Command {
 		Long: `Check the four methods of a store's driver that speaks lines of JSON.
 
 It needs the real store, in which it writes and deletes keys that begin with "storetest-".
-Two checks need the store's TCP address in the options. It cannot see whether a write is
+Three checks need the store's TCP address in the options. It cannot see whether a write is
 durable. A driver in Go is checked by its go test.`,
 		Example: `  quorate plugin test-store ./store.py --options '{"path": "logs.db"}'`,
 		Args:    flags.Arguments(1),
@@ -42,6 +42,9 @@ durable. A driver in Go is checked by its go test.`,
 			default:
 				broken = true
 				fmt.Fprintf(out, "FAILED   %s: %v\n", r.Promise, r.Err)
+			}
+			for _, note := range r.Notes {
+				fmt.Fprintf(out, "         %s\n", note)
 			}
 		})
 		if err == nil && broken {

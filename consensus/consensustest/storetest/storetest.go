@@ -60,7 +60,8 @@ func Run[O any](t *testing.T, d stored.Driver[O], options string) {
 type Result struct {
 	Promise string
 	Skipped bool
-	Err     error // how the promise is broken, or why it was skipped
+	Err     error    // how the promise is broken, or why it was skipped
+	Notes   []string // what the check has observed, such as slow writes
 }
 
 // Check is Run for programs other than tests. It reports each result, and returns an error if it cannot finish.
@@ -76,7 +77,7 @@ func Check[O any](ctx context.Context, d stored.Driver[O], options string, repor
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		report(Result{Promise: p.name, Skipped: errors.Is(err, errNoProxy), Err: err})
+		report(Result{Promise: p.name, Skipped: errors.Is(err, errNoProxy), Err: err, Notes: s.notes})
 	}
 	return nil
 }
