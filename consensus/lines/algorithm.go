@@ -159,7 +159,7 @@ func (a *algorithm) step() {
 	for i := range events {
 		events[i].Extends = a.extended(events[i].received)
 	}
-	request := stepRequest{header: header{Request: "step"}, Log: a.log, State: a.changes(&a.told), Events: events, Stopped: a.logs.takeStopped()}
+	request := stepRequest{Request: "step", Log: a.log, State: a.changes(&a.told), Events: events, Stopped: a.logs.takeStopped()}
 	line, err := a.child.call(context.Background(), &request, a.patience)
 	if err != nil {
 		panic(&replicated.Failure{Problem: err.Error(), Lost: true})

@@ -56,7 +56,7 @@ func TestWrongHelloIsExplained(t *testing.T) {
 	option := func(fields string) string { return algorithmHello + `,"options":[{"name":"x",` + fields + `}]` }
 	for want, hello := range map[string]string{
 		`"format" must be 1`:                       `"format":2,"novel":true`,
-		`/nmae is an unknown field`:                algorithmHello + `,"nmae":1`,
+		`/title is an unknown field`:               algorithmHello + `,"title":1`,
 		`"kind" must be`:                           `"format":1,"name":"a","version":"1"`,
 		`"name" must have`:                         `"format":1,"name":"../a"`,
 		`needs the field "version"`:                `"format":1,"name":"a"`,

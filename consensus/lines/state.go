@@ -35,10 +35,10 @@ func (s state) equal(n numbers) bool {
 // changes returns the state for a program that knows told, and brings told up to date.
 func (a *algorithm) changes(told *state) state {
 	last, _ := a.Log.Last()
-	s := state{numbers: numbers{
+	s := state{
 		Term: a.Term(), Vote: a.Vote(), Last: last, Durable: a.Log.Durable(), Committed: a.Log.Committed(),
 		Round: a.Round(), Successor: a.Successor(), MayLead: a.Members.MayLead(),
-	}}
+	}
 	told.numbers = s.numbers
 	s.Voters = changed(&told.Voters, a.Members.Voters())
 	s.Peers = changed(&told.Peers, a.Members.Peers())
