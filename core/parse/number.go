@@ -35,6 +35,39 @@ func rounded(text string, n *big.Rat, unit string) (int64, error) {
 	return whole.Int64(), nil
 }
 
+var countPattern = regexp.MustCompile(`^\+?` + number + ` ?([km]?)$`)
+
+// Count reads a number of things, such as 500, 5k or 1.5M.
+func Count(text string) (int64, error) {
+	text = normalize(text)
+	m := countPattern.FindStringSubmatch(strings.ToLower(text))
+	if m == nil {
+		return 0, invalid(text, "a count (examples: 500, 5k, 1.5M)")
+	}
+	if err := CheckDot(text); err != nil && m[2] == "" {
+		return 0, err
+	}
+	n := times(m[1], map[string]int64{"": 1, "k": 1e3, "m": 1e6}[m[2]])
+	if !n.IsInt() {
+		return 0, fmt.Errorf("%q is not a whole number", text)
+	}
+	return rounded(text, n, "")
+}
+
+var sharePattern = regexp.MustCompile(`^\+?` + number + ` ?%$`)
+
+// Share reads a percentage, such as 5%, and returns it as a fraction. It needs the sign, because 0.5 could be a half or
+// half a percent.
+func Share(text string) (float64, error) {
+	text = normalize(text)
+	m := sharePattern.FindStringSubmatch(text)
+	if m == nil {
+		return 0, invalid(text, "a percentage (examples: 5%, 2.5%)")
+	}
+	percent, _ := times(m[1], 1).Float64()
+	return percent / 100, nil
+}
+
 var oneComma = regexp.MustCompile(`^(-?\d{1,3}),(\d{3})(\D*)$`)
 
 // invalid returns the error for a value that is not what is wanted.

@@ -50,6 +50,19 @@ func TestSize(t *testing.T) {
 	}
 }
 
+func TestCount(t *testing.T) {
+	table(t, Count, map[string]string{
+		"010": "10", "1_000": "1000", "5k": "5000", "2.5 K": "2500", "1.5M": "1500000", "1e3": "1000", "1.250k": "1250",
+		"5.000": "!write 5000", "1.5": "!not a whole number", "-5": "!not a count", "5kb": "!not a count", "": "!not a count", "1e30": "!too large",
+	})
+}
+
+func TestShare(t *testing.T) {
+	table(t, Share, map[string]string{
+		"5%": "0.05", "2.5 %": "0.025", "0%": "0", "5": "!not a percentage", "0.05": "!not a percentage", "-5%": "!not a percentage", "%": "!not a percentage",
+	})
+}
+
 func TestSetting(t *testing.T) {
 	table(t, func(pair string) (string, error) {
 		name, value, _ := strings.Cut(pair, "=")
