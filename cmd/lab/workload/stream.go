@@ -24,8 +24,8 @@ const (
 // Connect returns a client of a cluster, with further options.
 type Connect func(...kgo.Opt) (*kgo.Client, error)
 
-// Stream is a producer and a consumer of one topic, as an application would use them. It is not safe for concurrent
-// use.
+// Stream is a producer and a consumer of one topic, as an application would use them. It reads back every record, and
+// fails with a *MismatchError unless they arrive as they were acknowledged. It is not safe for concurrent use.
 type Stream struct {
 	producer, consumer *kgo.Client
 	epoch              time.Time // records carry the time since then
@@ -86,7 +86,7 @@ func (s *Stream) Close() {
 func (s *Stream) Paced(ctx context.Context, rate, records int) (Outcome, error) {
 	var latencies []float64
 	acks := make([]float64, records)
-	o, err := s.run(ctx, func() (int, error) {
+	o, err := s.run(ctx, func(acked tally) (int, error) {
 		produced, began := kgo.AbortingFirstErrPromise(s.producer), time.Since(s.epoch)
 		for n := range records {
 			due := began + time.Duration(n)*time.Second/time.Duration(rate)
@@ -97,6 +97,7 @@ func (s *Stream) Paced(ctx context.Context, rate, records int) (Outcome, error) 
 			binary.BigEndian.PutUint64(value, uint64(due))
 			s.producer.Produce(ctx, kgo.SliceRecord(value), func(r *kgo.Record, err error) {
 				acks[n] = s.age(r)
+				acked.add(r)
 				promise(r, err)
 			})
 		}
@@ -117,46 +118,60 @@ func (s *Stream) age(r *kgo.Record) float64 {
 // FullSpeed produces for d, as fast as the cluster acknowledges.
 func (s *Stream) FullSpeed(ctx context.Context, d time.Duration) (Outcome, error) {
 	began := time.Now()
-	return s.run(ctx, func() (int, error) {
-		return flood(ctx, s.producer, s.values.next, func(int) bool { return time.Since(began) < d })
+	return s.run(ctx, func(acked tally) (int, error) {
+		return flood(ctx, s.producer, s.values.next, acked.add, func(int) bool { return time.Since(began) < d })
 	}, func(*kgo.Record) {})
 }
 
-// run calls produce, which returns its number of records, and waits until the consumer has passed them all to each.
-func (s *Stream) run(ctx context.Context, produce func() (int, error), each func(*kgo.Record)) (o Outcome, err error) {
+// run calls produce, which adds its records to a tally and returns their number. It waits until the consumer has passed
+// them all to each.
+func (s *Stream) run(ctx context.Context, produce func(tally) (int, error), each func(*kgo.Record)) (o Outcome, err error) {
 	began, failure := time.Now(), make(chan error, 1)
+	acked, consumed := tally{}, tally{}
+	consume := func(r *kgo.Record) {
+		each(r)
+		consumed.add(r)
+	}
 	producing, produced := context.WithCancel(ctx)
 	go func() {
 		defer produced()
-		records, err := produce()
+		records, err := produce(acked)
 		o.Records = records
 		failure <- err
 	}()
-	consumed := 0
 	for producing.Err() == nil { // a record that an error withholds is missed below
-		fetches := s.consumer.PollFetches(producing)
-		fetches.EachRecord(each)
-		consumed += fetches.NumRecords()
+		s.consumer.PollFetches(producing).EachRecord(consume)
 	}
 	if err := <-failure; err != nil {
 		return Outcome{}, err
 	}
-	err = Drain(ctx, s.consumer, o.Records-consumed, each)
+	for !consumed.reaches(acked) {
+		fetches := s.consumer.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return Outcome{}, fmt.Errorf("%d acknowledged records were not consumed: %w", o.Records-consumed.records(), err)
+		}
+		fetches.EachRecord(consume)
+	}
 	o.Took = time.Since(began)
-	return o, err
+	return o, consumed.match(acked)
 }
 
 // Flood produces records for as long as more reports true, and returns their number once all are acknowledged. The
 // values are zeros.
 func Flood(ctx context.Context, producer *kgo.Client, more func(records int) bool) (records int, err error) {
 	zeros := make([]byte, RecordBytes)
-	return flood(ctx, producer, func() []byte { return zeros }, more)
+	return flood(ctx, producer, func() []byte { return zeros }, func(*kgo.Record) {}, more)
 }
 
-func flood(ctx context.Context, producer *kgo.Client, value func() []byte, more func(records int) bool) (records int, err error) {
+// flood passes each record to answered, one at a time, once the cluster has answered for it.
+func flood(ctx context.Context, producer *kgo.Client, value func() []byte, answered func(*kgo.Record), more func(records int) bool) (records int, err error) {
 	produced := kgo.AbortingFirstErrPromise(producer)
 	for ; more(records) && ctx.Err() == nil; records++ {
-		producer.Produce(ctx, kgo.SliceRecord(value()), produced.Promise())
+		promise := produced.Promise()
+		producer.Produce(ctx, kgo.SliceRecord(value()), func(r *kgo.Record, err error) {
+			answered(r)
+			promise(r, err)
+		})
 	}
 	return records, acknowledged(ctx, producer, produced)
 }
