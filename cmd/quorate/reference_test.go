@@ -154,7 +154,11 @@ func describe(cmd *cobra.Command) string {
 	if _, connects := without(cmd.PersistentFlags(), connectionFlags()); connects {
 		text += "\nAll of them take the " + connectionLink + ".\n"
 	}
-	return text + flagTable(cmd.LocalNonPersistentFlags()) // the others end the page
+	own := cmd.LocalNonPersistentFlags() // the others end the page
+	if rest, connects := without(own, connectionFlags()); connects {
+		return text + flagTable(rest) + "\nIt also takes the " + connectionLink + ".\n"
+	}
+	return text + flagTable(own)
 }
 
 // localFlags describes the flags that a command does not inherit.

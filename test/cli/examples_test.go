@@ -48,6 +48,8 @@ var comparedPages = []string{
 var exceptions = map[string]string{
 	"quorate compare etcd-raft ./my-plugin --full": "20 rounds with 10 000 partitions are too long for any stage; slow/rust.txtar compares a plugin in a quick run",
 
+	"quorate compare ./old ./new --fail-if-worse 5%": "its 20 rounds fit only into a search; test/compare/check_test.go runs it there, and with fewer rounds in the long tier",
+
 	`quorate compare etcd-raft hashicorp-raft ./raft-rs ./omnipaxos ./dragonboat "./postgres?url=$URL" --only records,commits,outages,partial --rounds 8 -o json >run.json`: "four builds and half an hour of rounds are too long for any stage; slow/compare.txtar runs it with two backends",
 }
 
@@ -93,6 +95,7 @@ func TestExamples(t *testing.T) {
 //test:dist /(bench|demo)
 //test:dist /(go|python|replicated)
 //test:dist /library
+//test:dist /existing
 //test:stress /rust
 //test:stress /compare
 //test:stress /verify

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,12 +61,12 @@ func TestPlantedFaults(t *testing.T) {
 	}
 	for _, want := range []string{"lossy-raft cannot be trusted: ", "For the metadata, choose etcd-raft for faster commits"} {
 		if !strings.Contains(string(shown), want) {
-			t.Errorf("the summary does not say %q:\n%s", want, shown)
+			t.Errorf("the answer does not say %q:\n%s", want, shown)
 		}
 	}
 }
 
-// A backend whose commits take 15 % longer is called worse, with an interval that contains that factor.
+// A backend whose commits take 20 % longer is called worse, with an interval that contains that share.
 //
 //test:stress
 //test:alone
@@ -73,15 +74,15 @@ func TestPlantedSlowdown(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), binary, "compare", plant(t, "late"), plant(t, "later"), "--only", "commits", "--rounds", "6").Output()
 	must.NoError(t, err)
 	t.Logf("%s", out)
-	found := regexp.MustCompile(`times the metadata commit latency \((.+) to (.+)\): worse\n`).FindSubmatch(out)
+	found := regexp.MustCompile(`(?m)^metadata commit latency .*, worse\n.* % \((.+) to (.+)\)$`).FindSubmatch(out)
 	if found == nil {
-		t.Fatal("the summary does not call the commits slower")
+		t.Fatal("the answer does not call the commits slower")
 	}
 	var low, high float64
 	_, err = fmt.Sscan(string(found[1])+" "+string(found[2]), &low, &high)
 	must.NoError(t, err)
-	if low > 1.15 || high < 1.15 {
-		t.Errorf("the interval from %v to %v does not contain 1.15", low, high)
+	if low > 20 || high < 20 {
+		t.Errorf("the interval from %v to %v %% does not contain 20 %%", low, high)
 	}
 }
 
@@ -92,7 +93,7 @@ func TestPlantedSlowdown(t *testing.T) {
 func TestRecords(t *testing.T) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), binary, "compare", "hashicorp-raft", plant(t, "slow"), plant(t, "single"), "--only", "records", "--rounds", "1", "-o", "json",
-		"--record-size", "20KiB", "--rate", "100", "--partitions", "3")
+		"--record-size", "20KiB", "--rate", "100,200", "--partitions", "3")
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
@@ -116,8 +117,11 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: want a value for every column except single-raft's; warnings: %q", m.Key, r.Warnings)
 		}
 	}
+	if value(1, "load_100_p50") != value(1, "records_p50") || value(0, "isr/load_200_p99") == 0 {
+		t.Error("want the latency at both rates, and that of the first among the figures for records")
+	}
 	// Three disks hold each record, so this shows that the records had the size.
-	if want, written := (compare.Workload{RecordBytes: 20 << 10, Rate: 100, Partitions: 3}), value(0, "isr/written_record"); r.Workload != want || written < 40 {
+	if want, written := (compare.Workload{RecordBytes: 20 << 10, Rate: 100, Rates: []int{100, 200}, Partitions: 3}), value(0, "isr/written_record"); !reflect.DeepEqual(r.Workload, want) || written < 40 {
 		t.Errorf("got the workload %+v and %v KB written per record, want %+v", r.Workload, written, want)
 	}
 	// In-sync replicas wait for the follower on any machine, so these show that the faults took effect.
@@ -131,15 +135,16 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// A summary may call equal backends different in one run out of twenty. At that rate, more than three of twenty runs
+// An answer may call equal backends different in one run out of twenty. At that rate, more than three of twenty runs
 // are wrong less than twice in a hundred. The first run is the default one.
 //
 //test:stress
 //test:alone
 func TestBackendAgainstItself(t *testing.T) {
 	const runs, allowed = 20, 3
-	match := regexp.MustCompile(`Compared with etcd-raft, etcd-raft \(2\) has:\n(  .*\n)+`)
-	decided := regexp.MustCompile(`\): (better|worse)`)
+	// A row has its name, the first backend's value, and then the second's.
+	const row = `(?m)^\S+( \S+)*  +\S+( \S+)*  +\S+( \S+)*`
+	rows, decided := regexp.MustCompile(row), regexp.MustCompile(row+`, (better|worse)`)
 	wrong := 0
 	for run := range runs {
 		args := []string{"compare", "etcd-raft", "etcd-raft"}
@@ -147,9 +152,9 @@ func TestBackendAgainstItself(t *testing.T) {
 			args = append(args, "--only", "commits", "--rounds", "5")
 		}
 		out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
-		lines := match.Find(out)
-		if err != nil || lines == nil {
-			t.Fatalf("got %v, want a summary:\n%s", err, out)
+		lines, _, _ := bytes.Cut(out, []byte("\nDetails\n"))
+		if err != nil || !rows.Match(lines) {
+			t.Fatalf("got %v, want an answer:\n%s", err, out)
 		}
 		if decided.Match(lines) {
 			wrong++

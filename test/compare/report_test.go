@@ -20,32 +20,35 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-// drawn counts, for each chart, the visible parts, and reports whether the page is
-// wider than its window.
+// drawn unfolds the details, and counts the visible parts of each chart. It also reports whether the page is wider than
+// its window.
 const drawn = `(() => {
+  const details = document.getElementById('details'), folded = !details.open;
+  details.open = true;
   const seen = (selector) => [...document.querySelectorAll(selector)].filter(e => { const b = e.getBoundingClientRect(); return b.width > 0 && b.height > 0 }).length;
   return {
     replicas: seen('#failures circle'), figures: seen('#failures td'),
-    ratios: seen('#summary .point'), intervals: seen('#summary .interval'),
+    cells: seen('#answer td'), intervals: seen('#answer small span'), curves: seen('#loads polyline'),
+    answerEnd: Math.ceil(document.querySelector('#answer .differences').getBoundingClientRect().bottom),
     waits: seen('#waits .s6 .dot'), abilities: seen('#abilities td'), dots: seen('#outages .dot'), medians: seen('#outages .median'), lines: seen('#latency polyline'), bands: seen('#latency polygon'),
     bars: seen('.bars .bar'), whiskers: seen('.bars .whisker'), charts: document.querySelectorAll('.chart').length,
     data: JSON.parse(document.getElementById('result').textContent).samples.length,
-    wide: document.documentElement.scrollWidth > window.innerWidth,
+    folded, wide: document.documentElement.scrollWidth > window.innerWidth,
   }
 })()`
 
 // parts is what drawn returns.
 type parts struct {
-	Ratios, Intervals, Replicas, Figures                                        int
+	Cells, Intervals, Curves, AnswerEnd, Replicas, Figures                      int
 	Waits, Abilities, Dots, Medians, Lines, Bands, Bars, Whiskers, Charts, Data int
-	Wide                                                                        bool
+	Folded, Wide                                                                bool
 }
 
 // Results from versions that measured no records, or no partial network failures, are shown without empty sections.
 func TestEarlierResult(t *testing.T) {
 	out, err := exec.Command(binary, "compare", "show", "testdata/without_records.json").CombinedOutput()
 	if text := string(out); err != nil || strings.Contains(text, "isr") || strings.Contains(text, "What can it do?") ||
-		!strings.Contains(text, "times the CPU at idle (") {
+		!strings.Contains(text, "Recommendation:") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	out, err = exec.Command(binary, "compare", "show", "testdata/without_partial.json").CombinedOutput()
@@ -76,6 +79,7 @@ func TestReport(t *testing.T) {
 	}
 	// The first has every chart, but too few rounds for intervals.
 	page, example := pageOf(t, "testdata/result.json"), pageOf(t, "../../docs/results/example.json")
+	existing := pageOf(t, "testdata/existing.json") // several rates on an existing cluster
 	results := filepath.Join("..", "results")
 	if err := os.MkdirAll(results, 0o755); err != nil {
 		t.Fatal(err)
@@ -118,10 +122,16 @@ func TestReport(t *testing.T) {
 					t.Error(err)
 				}
 				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate(example)))
-				summary, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
+				answer, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
 				must.NoError(t, err)
-				if summary.Ratios == 0 || summary.Intervals == 0 || summary.Wide {
-					t.Errorf("the ratios are not drawn with their intervals, or not within the window: %+v", summary)
+				if answer.Cells == 0 || answer.Intervals == 0 || !answer.Folded || answer.Wide || (name == "wide" && answer.AnswerEnd > 900) {
+					t.Errorf("want the answer with its intervals within the window, and the details folded: %+v", answer)
+				}
+				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate(existing)))
+				loads, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
+				must.NoError(t, err)
+				if loads.Curves != 2*3 || loads.Wide {
+					t.Errorf("want two charts with three curves each, within the window: %+v", loads)
 				}
 				if len(complaints) > 0 {
 					t.Errorf("got console messages %q, want none", complaints)

@@ -43,7 +43,7 @@ def replace(page: Path, before: str, after: str, text: str) -> None:
 def table(report: str, wanted: list[tuple[str, str]]) -> str:
     """Returns some rows of a report in Markdown. They keep only the medians."""
     rows: list[list[str]] = []
-    for block in report.split("\n\n"):
+    for block in report.partition("<details>")[2].split("\n\n"):
         lines = [[c.strip() for c in line.split("|")[1:-1]] for line in block.splitlines() if line.startswith("| ")]
         for label, *cells, _ in lines[1:]:
             if any(lines[0][0].startswith(question) and label.startswith(start) for question, start in wanted):
@@ -71,7 +71,8 @@ def photograph(saved: Path, picture: Path, first: str, last: str) -> None:
     """Takes a picture of the report, from one element to another. Both are CSS selectors."""
     script = f"""<script>
       const edge = selector => document.querySelector(selector).getBoundingClientRect()
-      document.querySelector('.legend').style.position = 'static'
+      document.querySelector('#details').open = true
+      document.querySelector('#details .legend').style.position = 'static'
       document.body.style.marginTop = 16 - edge('{first}').top + 'px'
       document.title = Math.ceil(edge('{last}').bottom + 8)
     </script>"""
@@ -103,12 +104,11 @@ def renew_example(result: dict[str, Any]) -> None:
     if not result.get("focused"):
         sys.exit("the example needs a default run")
     saved = save(result, "example.json")
-    first, *_, basis, recommendation = show(saved).partition("\nSummary\n\n")[2].split("\n\n")
-    if not first.startswith("Compared with"):
-        sys.exit(f"the example needs a run without warnings, but it has: {first}")
-    excerpt = f"{first}\n…\n{basis}\n\n{recommendation}"
-    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n…\n", "```", excerpt)
-    photograph(saved, DOCS / "compare.png", "h1", "#summary .ratios")
+    answer = show(saved).partition("\nDetails\n")[0]
+    if not answer.startswith("Recommendation"):
+        sys.exit(f"the example needs a run without warnings, but it has: {answer.splitlines()[0]}")
+    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n", "```", f"{answer}…\n")
+    photograph(saved, DOCS / "compare.png", "h1", "#answer")
 
 
 def renew_figures(result: dict[str, Any]) -> None:
@@ -117,7 +117,7 @@ def renew_figures(result: dict[str, Any]) -> None:
     parts = {"run": describe(result, report)} | {name: table(report, rows) for name, rows in TABLES.items()}
     for name, text in parts.items():
         replace(DOCS / "backends.md", f"<!-- begin {name} -->\n", f"<!-- end {name} -->", f"\n{text}\n")
-    photograph(saved, DOCS / "backends.png", "#summary ~ h2", "#waits")
+    photograph(saved, DOCS / "backends.png", "#details h2", "#waits")
 
 
 def main() -> None:

@@ -28,6 +28,27 @@ func NewVersion(featureLevel int16) *cobra.Command {
 	}
 }
 
+// Commit returns the commit of this build, or "" if that is not known. A release has none, because its version names it.
+func Commit() string {
+	if commit != "" {
+		return commit
+	}
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	var revision, changes string
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision":
+			revision = s.Value
+		case s.Key == "vcs.modified" && s.Value == "true":
+			changes = "-dirty"
+		}
+	}
+	return revision + changes
+}
+
 // Version returns the version of this build.
 func Version() string {
 	if version != "" {

@@ -15,7 +15,7 @@ import (
 // is 1, the time is how long the run waited in vain.
 func (r *Result) PrintBenchmarks(w io.Writer) error {
 	units := map[string]string{}
-	for _, m := range Measures {
+	for _, m := range r.measures() {
 		unit := strings.NewReplacer("% of a core", "percent", "%", "percent", "µ", "u", " ", "-").Replace(strings.TrimPrefix(m.Unit, "/"))
 		if unit == "s" && m.Higher {
 			unit = "ops/s"

@@ -21,12 +21,14 @@ import (
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/core/parse"
 )
 
 // NewCommand returns `quorate compare`.
 func NewCommand() *cobra.Command {
 	cfg := Config{Source: Source{BuiltIn: server.Backends}, Workload: defaultWorkload}
-	var form, page string
+	var form, page, share string
+	var connection connectionFlags
 	cmd := &cobra.Command{
 		Use:   "compare BACKEND BACKEND [BACKEND...]",
 		Short: "Measure consensus backends side by side",
@@ -35,8 +37,8 @@ Topics that each backend replicates are measured beside topics with in-sync repl
 (isr), to help you choose a value for quorate.replication.
 
 By default, throughput, latency, CPU and outages are measured for about five minutes with
-two backends. A summary gives each difference as a ratio with its interval, and recommends
-what to choose. --all takes about eleven minutes, and adds partial network failures,
+two backends. The report begins with a recommendation, and a table of the values and their
+differences. --all takes about eleven minutes, and adds partial network failures,
 half-broken nodes, cost and bytes. --record-size, --rate and --partitions describe your
 workload. --rtt and --far put a distance between the nodes.
 
@@ -45,9 +47,15 @@ which shows the cost of the process boundary. Append ?option=value for the backe
 settings. --args, --env and --options apply to every plugin, but not to the built-in
 backends. With --config, a backend may also be the name of a section in that file.
 
+With --bootstrap or --profile, throughput and latency are measured on that cluster instead,
+under full load. A backend is then a value of quorate.replication. The run creates and
+deletes topics of its own, and causes no faults.
+
 Ctrl-C keeps the finished rounds.`,
 		Example: `  quorate compare etcd-raft hashicorp-raft --html report.html
   quorate compare etcd-raft hashicorp-raft --rtt 2ms
+  quorate compare etcd-raft hashicorp-raft --bootstrap node1:9092 --rounds 5
+  quorate compare ./old ./new --fail-if-worse 5%
   quorate compare etcd-raft ./my-plugin --full
   quorate compare etcd-raft etcd-raft:inprocess --only commits,cost
   quorate compare hashicorp-raft 'hashicorp-raft?log_store=raft-wal' --only bytes -o markdown`,
@@ -56,16 +64,18 @@ Ctrl-C keeps the finished rounds.`,
 	f := cmd.Flags()
 	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
 	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, distance.FarUsage)
-	cfg.Workload.register(f)
+	readWorkload := cfg.Workload.register(f)
 	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as its time allows")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
-	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question; 0: as many as fit, or 20 with --full")
+	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds; 0: as many as fit, or 20 with --full or --fail-if-worse")
+	f.StringVar(&share, "fail-if-worse", "", "exit with 1 if the second of two backends is clearly worse than the first by more than this `share`, such as 5%")
 	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, half-broken, cost, bytes, scale")
 	f.StringSliceVar(&cfg.Skip, "skip", nil, "leave out these `questions`; see --only")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
 	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
 	f.StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
 	cfg.Source.Flags.Register(cmd)
+	connection.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
 			return err
@@ -76,11 +86,20 @@ Ctrl-C keeps the finished rounds.`,
 		if err := cmp.Or(checkQuestions("only", cfg.Only), checkQuestions("skip", cfg.Skip)); err != nil {
 			return err
 		}
+		if err := connection.read(cmd, &cfg); err != nil {
+			return err
+		}
+		cfg.Arguments, cfg.Focused = args, cfg.canFocus()
 		if !slices.ContainsFunc(slices.Collect(maps.Values(Questions)), cfg.asks) {
 			return cli.Usagef("--skip leaves no question to answer")
 		}
-		if err := cfg.Workload.check(); err != nil {
+		if err := readWorkload(); err != nil {
 			return err
+		}
+		if f.Changed("fail-if-worse") {
+			if err := cfg.setCheck(share); err != nil {
+				return err
+			}
 		}
 		if err := cfg.Distance.CheckFlags(); err != nil {
 			return cli.Usagef("%w", err)
@@ -91,7 +110,6 @@ Ctrl-C keeps the finished rounds.`,
 		if err := cfg.Source.Flags.Read(cmd); err != nil {
 			return err
 		}
-		cfg.Focused = cfg.canFocus()
 		report, out, err := reportFile(cmd, page) // fail now rather than after minutes of measuring
 		if err != nil {
 			return cli.Usagef("--html: %w", err)
@@ -103,7 +121,7 @@ Ctrl-C keeps the finished rounds.`,
 		if cfg.Seed == 0 {
 			cfg.Seed = uint64(rand.Uint32())
 		}
-		cfg.Arguments, cfg.Quorate, cfg.Version = args, self, cli.Version()
+		cfg.Quorate, cfg.Version, cfg.Commit = self, cli.Version(), cli.Commit()
 		cfg.Progress, cfg.Terminal = cmd.ErrOrStderr(), term.IsTerminal(os.Stderr.Fd())
 		slog.SetDefault(slog.New(slog.DiscardHandler)) // backends in this process would log into the progress bar
 		if err := server.RelaxTimers(); err != nil {   // this process stands in for brokers
@@ -122,7 +140,10 @@ Ctrl-C keeps the finished rounds.`,
 		}
 		err = errors.Join(err, printComparison(out, result, form))
 		if len(result.Faults) > 0 {
-			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the summary"))
+			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the report"))
+		}
+		if check := result.check(judge(result)); check != nil && !check.Passed {
+			err = errors.Join(err, fmt.Errorf("--fail-if-worse: %s", check.reason))
 		}
 		if page == "" {
 			return err
@@ -135,6 +156,23 @@ Ctrl-C keeps the finished rounds.`,
 	}
 	cmd.AddCommand(newDiff(), newShow())
 	return cmd
+}
+
+// setCheck reads the value of --fail-if-worse.
+func (c *Config) setCheck(typed string) error {
+	share, err := parse.Share(typed)
+	switch {
+	case err != nil:
+		return cli.Usagef("--fail-if-worse: %w", err)
+	case share >= 1:
+		return cli.Usagef("--fail-if-worse is %s; use less than 100%%, because a throughput cannot fall by more", typed)
+	case len(c.Arguments) != 2:
+		return cli.Usagef("--fail-if-worse compares two backends, the old one and then the new one, but got %d", len(c.Arguments))
+	case c.Rounds > 0 && c.Rounds < minRounds:
+		return cli.Usagef("--fail-if-worse needs at least %d rounds, but --rounds is %d", minRounds, c.Rounds)
+	}
+	c.FailIfWorse = &share
+	return nil
 }
 
 // checkQuestions normalizes and checks the names that a flag was given.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab/distance"
 )
@@ -23,16 +24,22 @@ type Config struct {
 	Source    Source
 	Quorate   string // path of the broker executable
 	Version   string
+	Commit    string
 	Seed      uint64
 	Full      bool
-	Rounds    int      // 0: as many as fit into the quick run, or 20
+	Rounds    int      // 0: as many as fit into the quick run, or 20; see limit
 	Only      []string // keys of Questions; empty: all, and scale only in the full run
 	Skip      []string // keys of Questions that are left out
 	All       bool     // the quick run was asked for by name
-	// Focused measures only the headlines. It excludes All, Full, Rounds and Only.
+	// Focused measures only the headlines. It excludes All, Full, Only and Connection.
 	Focused  bool
 	Distance distance.Layout
 	Workload Workload
+	// FailIfWorse, if set, is the share by which the second of two contenders may be worse than the first.
+	FailIfWorse *float64
+	// Connection, if set, leads to an existing cluster. Only records are measured there, and Arguments name its backends.
+	Connection      *kafka.Connection
+	connectionWords []string // the flags that gave it
 	// Progress receives the progress, and a warning if the run has too few rounds. If it is a Terminal, the progress is
 	// one line that is redrawn.
 	Progress io.Writer
@@ -45,6 +52,8 @@ func (c Config) asks(question string) bool {
 	switch {
 	case slices.ContainsFunc(c.Skip, names):
 		return false
+	case c.Connection != nil:
+		return question == records
 	case c.Focused:
 		return hasHeadline(question)
 	case len(c.Only) == 0:
@@ -59,9 +68,10 @@ func (c Config) asksBesides(questions ...string) bool {
 	return slices.ContainsFunc(Measures, func(m Measure) bool { return !slices.Contains(questions, m.Topic) && c.asks(m.Topic) })
 }
 
-// limit returns the number of rounds, or 0 for as many as fit into the quick run.
+// limit returns the number of rounds, or 0 for as many as fit into the quick run. A check has a fixed number, so that a
+// slow machine does not make it lenient.
 func (c Config) limit() int {
-	if c.Rounds == 0 && c.Full {
+	if c.Rounds == 0 && (c.Full || c.FailIfWorse != nil) {
 		return fullRounds
 	}
 	return c.Rounds
@@ -70,12 +80,14 @@ func (c Config) limit() int {
 // quick is the time that the rounds of a quick or focused run must fit into. It grows with the number of
 // backends, because fewer rounds would decide nothing.
 func (c Config) quick() time.Duration {
-	if c.Focused {
-		return focusShare * time.Duration(len(c.Arguments)+1)
-	}
 	share := quickShare
-	if c.asks(records) && c.asksBesides(records) {
+	if c.Focused {
+		share = c.focusShare()
+	} else if c.asks(records) && c.asksBesides(records) {
 		share += recordsShare
+	}
+	if c.asks(records) {
+		share += rateShare * time.Duration(len(c.Workload.ascending())-1)
 	}
 	total := share * time.Duration(len(c.Arguments)+1)
 	if c.asks(partial) {
@@ -89,6 +101,8 @@ const (
 	quickShare = 112 * time.Second
 	// recordsShare is added to it if records are measured besides other questions.
 	recordsShare = 80 * time.Second
+	// rateShare is added to it for each rate after the first.
+	rateShare = 10 * time.Second
 	// partialShare is added for each backend after the second, whose comparisons need another round.
 	partialShare = 48 * time.Second
 	// overtime is how far the quick run's last round may exceed its estimate.
@@ -106,7 +120,8 @@ var errOvertime = errors.New("the quick run is out of time")
 type run struct {
 	cfg      Config
 	source   Source
-	folder   *scratch.Folder
+	folder   *scratch.Folder // nil on an existing cluster
+	existing *existing       // nil otherwise
 	result   *Result
 	progress *progress
 	notes             // collected during the current visit
@@ -135,7 +150,8 @@ func (v visit) dir(name string) string { return filepath.Join(v.folder, name) }
 // key returns the key under which the visit stores a measure. The first contender's second turn measures records on
 // in-sync replicas.
 func (v visit) key(measure string) string {
-	if v.again && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && onTopics(m.Topic) }) {
+	isOnTopics := slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && onTopics(m.Topic) })
+	if v.again && (isOnTopics || strings.HasPrefix(measure, loadPrefix)) {
 		return isrPrefix + measure
 	}
 	return measure
@@ -148,7 +164,14 @@ func (v visit) remark(measure, why string) Remark {
 
 // Run compares the backends. When ctx ends it returns the results so far. If a backend keeps failing, it returns them
 // along with the error.
-func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
+func Run(ctx context.Context, cfg Config) (*Result, error) {
+	if cfg.Connection != nil {
+		return runOnExisting(ctx, cfg)
+	}
+	return runOnThisMachine(ctx, cfg)
+}
+
+func runOnThisMachine(ctx context.Context, cfg Config) (_ *Result, err error) {
 	contenders, err := cfg.Source.contenders(ctx, cfg.Arguments)
 	if err != nil {
 		return nil, err
@@ -165,18 +188,45 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, folder.Remove()) }()
-	r := &run{cfg: cfg, source: cfg.Source, folder: folder, failed: map[int]int{}, result: &Result{
-		Format: format, Command: command(cfg, shown...), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
-		Machine: describeMachine(folder.Dir), Contenders: contenders, Focused: cfg.Focused, Distance: cfg.Distance,
-		Workload: cfg.Workload,
-	}}
-	r.progress = newProgress(cfg, r.result.Began)
-	defer r.progress.end()
+	r := newRun(cfg, contenders, shown, describeMachine(folder.Dir))
+	r.folder = folder
 	if !measuresUsage {
 		r.result.Warnings = []string{"CPU, memory, bytes written and the machine's background load are measured only on Linux"}
 	}
-	err = r.rounds(ctx)
-	if ctx.Err() != nil {
+	return r.complete(ctx)
+}
+
+func runOnExisting(ctx context.Context, cfg Config) (*Result, error) {
+	contenders, err := existingContenders(cfg.Arguments)
+	if err != nil {
+		return nil, err
+	}
+	e, cluster, err := connectExisting(ctx, cfg, contenders)
+	if err != nil {
+		return nil, err
+	}
+	defer e.client.Close()
+	fmt.Fprintf(cfg.Progress, "measuring on %v, on topics whose names begin with %s\n", cluster, e.prefix)
+	r := newRun(cfg, contenders, cfg.Arguments, describeMachine("")) // none of its disks holds data
+	r.existing, r.result.Cluster = e, cluster
+	return r.complete(ctx)
+}
+
+// newRun returns a run that has yet to be given its folder or its cluster. arguments repeat the contenders.
+func newRun(cfg Config, contenders []Contender, arguments []string, machine Machine) *run {
+	return &run{cfg: cfg, source: cfg.Source, failed: map[int]int{}, result: &Result{
+		Format: format, Command: command(cfg, arguments...), Quorate: cfg.Version, Commit: cfg.Commit, Full: cfg.Full, Seed: cfg.Seed,
+		Began: time.Now(), Machine: machine, Contenders: contenders, Focused: cfg.Focused, Distance: cfg.Distance,
+		Workload: cfg.Workload, FailIfWorse: cfg.FailIfWorse,
+	}}
+}
+
+// complete takes all rounds.
+func (r *run) complete(ctx context.Context) (*Result, error) {
+	r.progress = newProgress(r.cfg, r.result.Began)
+	defer r.progress.end()
+	err := r.rounds(ctx)
+	if ctx.Err() != nil && !errors.Is(err, errLeftBehind) {
 		err = nil
 	}
 	r.result.Took = time.Since(r.result.Began)
@@ -188,6 +238,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 // command returns the command line that repeats the run. arguments come from shownArguments.
 func command(cfg Config, arguments ...string) string {
 	words := append([]string{"quorate compare"}, catalog.ShellWords(arguments)...)
+	words = append(words, cfg.connectionWords...)
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {
 		words = append(words, "--full")
@@ -210,6 +261,9 @@ func command(cfg Config, arguments ...string) string {
 	}
 	if cfg.Rounds > 0 {
 		words = append(words, fmt.Sprint("--rounds ", cfg.Rounds))
+	}
+	if cfg.FailIfWorse != nil {
+		words = append(words, "--fail-if-worse "+percentOf(*cfg.FailIfWorse)+"%")
 	}
 	return strings.Join(words, " ")
 }
@@ -273,7 +327,7 @@ func (r *run) round(ctx context.Context, turns []visit, deadline time.Time) (fin
 	}
 	samples, omissions, fallbacks := r.result.Samples, r.result.Omissions, r.result.Fallbacks
 	err = r.takeTurns(ctx, turns)
-	if err != nil && errors.Is(context.Cause(ctx), errOvertime) {
+	if err != nil && errors.Is(context.Cause(ctx), errOvertime) && !errors.Is(err, errLeftBehind) {
 		r.result.Samples, r.result.Omissions, r.result.Fallbacks = samples, omissions, fallbacks
 		return false, nil
 	}
@@ -312,14 +366,11 @@ func (r *run) turn(ctx context.Context, v visit) error {
 	if err := r.quiet(ctx); err != nil {
 		return err
 	}
-	v.folder = filepath.Join(r.folder.Dir, fmt.Sprintf("%d-%d-%t", v.round, v.contender, v.again))
-	if err := os.MkdirAll(v.folder, 0o700); err != nil {
-		return err
-	}
 	r.notes = notes{}
-	err := r.measure(ctx, v, steps)
-	err = errors.Join(err, os.RemoveAll(v.folder))
+	err := r.measureInFolder(ctx, v, steps)
 	switch {
+	case errors.Is(err, errLeftBehind):
+		return err
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil:
@@ -336,6 +387,19 @@ func (r *run) turn(ctx context.Context, v visit) error {
 	return nil
 }
 
+// measureInFolder takes the steps of a visit, with a folder for the data of their clusters.
+func (r *run) measureInFolder(ctx context.Context, v visit, steps []step) error {
+	if r.existing != nil {
+		return r.measure(ctx, v, steps)
+	}
+	v.folder = filepath.Join(r.folder.Dir, fmt.Sprintf("%d-%d-%t", v.round, v.contender, v.again))
+	if err := os.MkdirAll(v.folder, 0o700); err != nil {
+		return err
+	}
+	err := r.measure(ctx, v, steps)
+	return errors.Join(err, os.RemoveAll(v.folder))
+}
+
 func firstLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line
@@ -350,6 +414,9 @@ type step struct {
 
 // steps returns what a visit measures.
 func (r *run) steps(v visit) []step {
+	if r.existing != nil {
+		return []step{{what: "records on " + r.result.label(r.result.columnOf(v)), measure: r.measureExisting}}
+	}
 	if v.again {
 		if !r.cfg.asks(records) || !r.wants(isrTurn) || !hasRecords(r.result.Contenders, v) {
 			return nil
@@ -357,7 +424,8 @@ func (r *run) steps(v visit) []step {
 		return []step{{what: "records on " + r.result.label(len(r.result.Contenders)), measure: r.measureRecords}}
 	}
 	name := r.result.label(v.contender)
-	brokers := r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages)
+	createsTopics := r.cfg.asks(commits) && !r.cfg.Focused
+	brokers := createsTopics || r.cfg.asks(cost) || r.cfg.asks(outages)
 	return slices.DeleteFunc([]step{
 		{r.cfg.asksBesides(partial, halfBroken), "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
 		{brokers, "brokers on " + name, r.measureCluster},

@@ -38,12 +38,21 @@ func TestSkip(t *testing.T) {
 	if cfg.asks(partial) || !cfg.asks(commits) || cfg.asks(scale) || !strings.HasSuffix(command(cfg), " --skip partial") {
 		t.Errorf("%s does not leave out just the partial network failures", command(cfg))
 	}
-	for flags, want := range map[string]string{"--only partial --skip PARTIAL": "leaves no question", "--skip parts": "partial", "--all --only cost": "use one", "--rtt 2s": "use a time"} {
+	wantRefused(t, map[string]string{
+		"one two --only partial --skip PARTIAL": "leaves no question", "one two --skip records,commits,outages": "leaves no question",
+		"one two --skip parts": "partial", "one two --all --only cost": "use one", "one two --rtt 2s": "use a time",
+	})
+}
+
+// wantRefused runs command lines, each of which must fail with a certain text before it starts or dials anything.
+func wantRefused(t *testing.T, cases map[string]string) {
+	t.Helper()
+	for line, want := range cases {
 		cmd := NewCommand()
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
-		cmd.SetArgs(strings.Fields("one two " + flags))
+		cmd.SetArgs(strings.Fields(line))
 		if err := cmd.Execute(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want an error with %q", flags, err, want)
+			t.Errorf("%s: got %v, want an error with %q", line, err, want)
 		}
 	}
 }

@@ -58,9 +58,7 @@ func (s Source) contenders(ctx context.Context, arguments []string) ([]Contender
 		if err != nil {
 			return nil, err
 		}
-		for n := 2; taken(out, c.Label); n++ {
-			c.Label = fmt.Sprintf("%s (%d)", strings.TrimSuffix(c.Label, fmt.Sprintf(" (%d)", n-1)), n)
-		}
+		c.Label = uniqueLabel(out, c.Label)
 		out = append(out, c)
 	}
 	if s.Flags.ForPlugins() && !slices.ContainsFunc(out, func(c Contender) bool { return c.Path != "" }) {
@@ -145,6 +143,15 @@ func parseOptions(text string) (map[string]any, error) {
 		options[name] = catalog.OptionValue(value)
 	}
 	return options, nil
+}
+
+// uniqueLabel adds a number to a label that already heads a column.
+func uniqueLabel(all []Contender, label string) string {
+	unique := label
+	for n := 2; taken(all, unique); n++ {
+		unique = fmt.Sprintf("%s (%d)", label, n)
+	}
+	return unique
 }
 
 // taken reports whether a label already heads a column.

@@ -12,12 +12,15 @@ import (
 // PrintDiff writes what has changed from one run to a later one, contender by contender. It lists the changes
 // that are large enough to matter: first the clear ones, and then those that are not certain.
 func PrintDiff(w io.Writer, before, after *Result) error {
-	if before.Workload != after.Workload && before.hasWorkload() && after.hasWorkload() {
+	if before.Workload.String() != after.Workload.String() && before.hasWorkload() && after.hasWorkload() {
 		fmt.Fprintf(w, "Warning: the workloads differ, which changes the figures for records.\n  before: %v\n  after:  %v\n", before.Workload, after.Workload)
 	}
 	if before.Machine.CPU != after.Machine.CPU || before.Machine.Cores != after.Machine.Cores || before.Machine.Disk != after.Machine.Disk {
 		fmt.Fprintf(w, "Note: the runs are from different machines (%s, %d cores, %s; %s, %d cores, %s)\n",
 			before.Machine.CPU, before.Machine.Cores, before.Machine.Disk, after.Machine.CPU, after.Machine.Cores, after.Machine.Disk)
+	}
+	if before.Cluster.String() != after.Cluster.String() {
+		fmt.Fprintf(w, "Note: the runs are from different clusters (%v; %v)\n", before.Cluster, after.Cluster)
 	}
 	if before.Distance != after.Distance {
 		fmt.Fprintf(w, "Note: the runs had different networks (%v; %v)\n", before.Distance, after.Distance)

@@ -4,16 +4,18 @@
 // replicas instead, which adds the column "isr". Partial network failures are tried once per round, on
 // all backends side by side. Half-broken nodes are too, but the quick run tries them only once.
 //
-// The default is the focused run, which measures only what users choose by. Every run ends with the
-// same summary: each difference as a ratio with its interval, and a recommendation. A result keeps
-// only samples, so the summary is computed whenever it is shown.
+// The default is the focused run, which measures only what users choose by. A run on an existing cluster
+// measures only records, on topics of its own. Every report begins with the same answer: a recommendation,
+// and one table of values and differences. A result keeps only samples, so the answer is computed whenever
+// it is shown.
 //
 //	command.go     `quorate compare` and its subcommands
+//	connection.go  the flags that name an existing cluster
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it
 //	abilities.go   what a backend can do, and its conformance level
 //	compare.go     rounds, their time limit, and which samples are kept
-//	workload.go    the size and rate of records, and their partitions
+//	workload.go    the size and rates of records, and their partitions
 //	schedule.go    what a round measures, and when a run ends
 //	progress.go    how far a run is, and whether it has enough rounds
 //	group.go       a backend without brokers: commits, bytes, the round trip to the plugin
@@ -21,8 +23,10 @@
 //	witness.go     checks that committed proposals are delivered everywhere
 //	cluster.go     brokers on a backend: topics, load, cost
 //	outage.go      how long nothing is acknowledged after a failure
-//	records.go     a topic on a backend: throughput, latency and cost
-//	record_outages.go   such a topic with a slow or frozen follower, or a killed leader
+//	records.go     three brokers whose topics are on a backend
+//	stream.go      the workload on one topic: throughput, latency and cost
+//	existing.go    topics on a cluster that the user runs
+//	record_outages.go   a topic with a slow or frozen follower, or a killed leader
 //	scenario.go    the partial network failures: which links work, and their figures
 //	partial.go     tries them side by side
 //	trial.go       one of them on one backend
@@ -30,10 +34,11 @@
 //	half_broken.go what a client sees of a node with a cut link, a blocked port or a hanging disk
 //	scale.go       thousands of partitions
 //	machine.go     the machine, how busy it was, and what processes use of it
-//	stats.go       ratios with their intervals
+//	stats.go       differences with their intervals
 //	result.go      a run as data
 //	judge.go       which columns are compared, and which differences matter
-//	summary.go     those differences in words, after what puts them in doubt
+//	answer.go      the table of those differences, after what puts them in doubt
+//	check.go       whether the second backend has regressed
 //	recommend.go   what to choose
 //	distance.go    latency in round trips
 //	words.go       numbers and lists as text

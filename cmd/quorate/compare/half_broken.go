@@ -28,7 +28,7 @@ const (
 // impairment leaves the leader of a partition running, but unable to do all of its job.
 type impairment struct {
 	key, name    string
-	short        string // its name in the summary
+	short        string // its name in the answer
 	onController bool   // the leader is also the controller
 	isolates     bool   // it stands for the loss of the node's network, which would take a store away too
 	// cannot returns why this system cannot cause it. It may be nil.
@@ -61,7 +61,7 @@ func halfBrokenMeasures() (all []Measure) {
 	for _, i := range impairments {
 		all = append(all, Measure{
 			Key: i.key, Topic: halfBroken, Label: "outage: " + i.name, Unit: "s",
-			Name: "outage with " + i.short, Better: "recovering sooner from " + i.short, least: 0.5, step: retry,
+			Name: "outage with " + i.short, Better: "recovering sooner from " + i.short, absolute: true, least: 0.5, step: retry,
 		})
 	}
 	return all

@@ -17,7 +17,7 @@ func TestHalfBrokenNodesInEveryFormat(t *testing.T) {
 	for form, wants := range map[string][]string{
 		"table": {
 			"1.50 s  ", "never within 20 s", "not measured for two: it uses io_uring",
-			"3.33 times the outage with a hanging disk: no interval from 1 round; isr never recovered in 1 of 1 trial, counted as 20 s",
+			tooVague, "isr never recovered in a trial of the outage with a hanging disk",
 		},
 		"markdown": {"| " + halfBroken + " | one | two | isr |", "| 1.50 s | 1.25 s | 3.00 s |"},
 		"bench":    {"BenchmarkHalfDisk/backend=isr 1 20 s 1 never", "BenchmarkHalfCut/backend=two 1 1.25 s 0 never"},
@@ -44,5 +44,5 @@ func TestRepeatedHalfBrokenNodesAreCompared(t *testing.T) {
 		r.Samples = append(r.Samples, Sample{Measure: "half_cut", Round: round, Value: 1 + jitter},
 			Sample{Measure: "half_cut", Contender: 1, Round: round, Value: 1.2 + jitter}, Sample{Measure: "isr/half_cut", Again: true, Round: round, Value: 3 + jitter})
 	}
-	wantAll(t, summaryOf(r), "2.94 times the outage with an isolated leader (", "For topics, either one or two will do.")
+	wantAll(t, answerOf(t, r), "3.03 s, worse +0.200 s (+0.169 to +0.231) +2.00 s (", "For topics, either one or two will do.")
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,9 +18,16 @@ import (
 var reportPage string
 
 func reportTemplate() *template.Template {
-	return template.Must(template.New("report").Funcs(template.FuncMap{"percent": func(share float64) template.CSS {
-		return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) //nolint:gosec // a number
-	}}).Parse(reportPage))
+	return template.Must(template.New("report").Funcs(template.FuncMap{"percent": percent, "sentence": sentence}).Parse(reportPage))
+}
+
+func percent(share float64) template.CSS { return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) }
+
+var flagName = regexp.MustCompile(`\B--[a-z-]+`)
+
+// sentence escapes a text, and keeps the browser from breaking a line within the name of a flag.
+func sentence(text string) template.HTML {
+	return template.HTML(flagName.ReplaceAllString(template.HTMLEscapeString(text), `<span class="flag">$0</span>`))
 }
 
 // report is what the page shows. All positions are fractions of the chart's width or height, so
@@ -27,17 +35,19 @@ func reportTemplate() *template.Template {
 type report struct {
 	Title, Kind string
 	Result      *Result
-	Summary     summary
-	Ratios      []ratioChart
+	Build       string
+	Answer      answer
+	Loads       []loadChart
 	Notes       []string
 	Legend      []lane
 	Records     []barRow
 	Waits       *strips // the outages among the figures for records
 	Abilities   []ability
 	Outages     *strips
-	Failures    []failure
-	HalfBroken  *halfBrokenTable
-	Latency     *latencies
+	Failures    []drawnScenario
+	HalfBroken  *questionTable
+	LoadTable   *questionTable
+	Latency     *plot
 	Topics      []section
 	Settings    []string
 	Date, Took  string
@@ -91,8 +101,8 @@ type mark struct {
 	Title string
 }
 
-// latencies holds percentile curves and their ranges.
-type latencies struct {
+// plot holds curves of latencies and their ranges.
+type plot struct {
 	Across, Up []tickMark
 	Curves     []latencyCurve
 }
@@ -103,26 +113,29 @@ type latencyCurve struct {
 	Line, Band string // points in a 100 by 100 drawing
 }
 
-// PrintHTML writes a self-contained page: the summary, charts and the data itself.
+// PrintHTML writes a self-contained page: the answer, charts and the data itself.
 func (r *Result) PrintHTML(w io.Writer) error {
 	data, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
 	findings := judge(r)
-	s := summarize(r, findings)
 	page := report{
 		Title: enumerate(r.labels(commits)), Kind: "quick run", Result: r, Notes: r.notes(),
-		Summary: s, Ratios: r.ratioCharts(s),
+		Build: r.build(), Answer: r.answer(findings), Loads: r.loadCharts(findings),
 		Waits: r.strips(findings, records), Abilities: r.abilities(), Outages: r.strips(findings, outages),
-		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(),
+		Failures: r.failures(findings), HalfBroken: r.questionTable(findings, halfBroken), LoadTable: r.questionTable(findings, byLoad),
+		Latency: r.latencies(), Settings: r.settings(),
 		Date: r.Began.Format(time.DateOnly), Took: r.Took.Round(time.Second).String(),
 		Data: template.JS(data), //nolint:gosec // json.Marshal escapes what would end the script
 	}
-	if r.Full {
+	switch {
+	case r.Full:
 		page.Kind = "full run"
-	} else if r.Focused {
+	case r.Focused:
 		page.Kind = "focused run"
+	case r.Cluster != nil:
+		page.Kind = "run on an existing cluster"
 	}
 	for c := range r.Contenders {
 		page.Legend = append(page.Legend, lane{Series: c, Name: r.label(c)})
@@ -131,7 +144,7 @@ func (r *Result) PrintHTML(w io.Writer) error {
 		page.Legend = append(page.Legend, lane{Series: r.series(isr), Name: r.label(isr) + " (in-sync replicas)"})
 	}
 	for _, f := range findings {
-		if f.isOutage() || f.Topic == partial || f.Topic == halfBroken {
+		if f.isOutage() || f.Topic == partial || f.Topic == halfBroken || f.Topic == byLoad {
 			continue // they have their own charts
 		}
 		if f.Topic == records {
@@ -206,7 +219,7 @@ func (r *Result) strips(findings []Finding, question string) *strips {
 }
 
 // latencies returns nil if no commit was measured.
-func (r *Result) latencies() *latencies {
+func (r *Result) latencies() *plot {
 	estimates, longest := make([][]Estimate, len(r.Contenders)), 0.0
 	for c := range r.Contenders {
 		for _, p := range curve {
@@ -219,25 +232,37 @@ func (r *Result) latencies() *latencies {
 	if longest == 0 {
 		return nil
 	}
-	l := &latencies{}
+	l := &plot{}
 	l.Up, longest = ticks(longest)
 	across := func(i int) float64 { return float64(i) / float64(len(curve)-1) }
 	for i, p := range curve {
 		l.Across = append(l.Across, tickMark{across(i), fmt.Sprint(float64(p))})
 	}
 	for c, points := range estimates {
-		if len(points) != len(curve) {
-			continue
+		if len(points) == len(curve) {
+			l.draw(c, r.label(c), points, func(v float64) float64 { return v / longest })
 		}
-		var line, low, high []string
-		for i, e := range points {
-			at := func(v float64) string { return fmt.Sprintf("%.2f,%.2f", 100*across(i), 100*(1-v/longest)) }
-			line, low, high = append(line, at(e.Median)), append(low, at(e.Low)), append(high, at(e.High))
-		}
-		slices.Reverse(low)
-		l.Curves = append(l.Curves, latencyCurve{c, r.Contenders[c].Label, strings.Join(line, " "), strings.Join(append(high, low...), " ")})
 	}
 	return l
+}
+
+// draw adds a curve with one point for each of the marks in Across. up gives a value's share of the height.
+func (p *plot) draw(series int, name string, points []Estimate, up func(float64) float64) {
+	var line, low, high []string
+	for i, e := range points {
+		if e.Count == 0 {
+			continue
+		}
+		at := func(v float64) string { return fmt.Sprintf("%.2f,%.2f", 100*p.Across[i].At, 100*(1-up(v))) }
+		line = append(line, at(e.Median))
+		low = append(low, at(e.Low))
+		high = append(high, at(e.High))
+	}
+	if len(line) == 0 {
+		return
+	}
+	slices.Reverse(low)
+	p.Curves = append(p.Curves, latencyCurve{series, name, strings.Join(line, " "), strings.Join(append(high, low...), " ")})
 }
 
 // ticks returns the tick marks and the end of an axis that covers largest.
@@ -258,6 +283,9 @@ func ticks(largest float64) (marks []tickMark, end float64) {
 
 // settings lists the settings in which contenders differ.
 func (r *Result) settings() (out []string) {
+	if r.Cluster != nil {
+		return nil // they are in the nodes' config files
+	}
 	for _, c := range r.Contenders {
 		facts := []string{fmt.Sprintf("%s: %s %s", c.Label, c.Backend, c.Version), fmt.Sprintf("SHA-256 %.12s…", c.SHA256)}
 		if c.InProcess {

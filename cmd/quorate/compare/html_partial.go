@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// failure is a scenario on the page: a drawing of its network, and its figures.
-type failure struct {
+// drawnScenario is a scenario on the page: a drawing of its network, and its figures.
+type drawnScenario struct {
 	Name, Description string
 	Replicas          []drawnReplica
 	Links             []drawnLink
@@ -33,9 +33,9 @@ type failureRow struct {
 type failureCell struct{ Median, Range string }
 
 // failures returns the scenarios that have findings.
-func (r *Result) failures(findings []Finding) (out []failure) {
+func (r *Result) failures(findings []Finding) (out []drawnScenario) {
 	for _, s := range scenarios {
-		page := failure{Name: s.name, Description: s.description}
+		page := drawnScenario{Name: s.name, Description: s.description}
 		page.Replicas, page.Links = s.drawing()
 		for _, f := range s.findings(findings) {
 			page.Rows = append(page.Rows, f.row(r))
@@ -57,18 +57,18 @@ func (f Finding) row(r *Result) failureRow {
 	return row
 }
 
-// halfBrokenTable has the outages that half-broken nodes cause.
-type halfBrokenTable struct {
+// questionTable has the figures of a question that has no bars.
+type questionTable struct {
 	Question string
 	Columns  []string
 	Rows     []failureRow
 }
 
-// halfBrokenTable returns nil if no half-broken node was tried.
-func (r *Result) halfBrokenTable(findings []Finding) *halfBrokenTable {
-	t := &halfBrokenTable{Question: halfBroken, Columns: r.labels(halfBroken)}
+// questionTable returns nil if the question has no findings.
+func (r *Result) questionTable(findings []Finding, question string) *questionTable {
+	t := &questionTable{Question: question, Columns: r.labels(question)}
 	for _, f := range findings {
-		if f.Topic == halfBroken {
+		if f.Topic == question {
 			t.Rows = append(t.Rows, f.row(r))
 		}
 	}

@@ -2,9 +2,10 @@ package compare
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // The template is parsed only when a report is written, so no other unit test would notice a mistake in it.
@@ -13,7 +14,7 @@ func TestPrintHTML(t *testing.T) {
 	if err := simulated(1, 7, func(string) float64 { return 1 }).PrintHTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"one and two", "no clear difference", "proposals of 16 KB"} {
+	for _, want := range []string{"one and two", "Recommendation", "proposals of 16 KB"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q", want)
 		}
@@ -45,21 +46,40 @@ func TestLostDataIsABanner(t *testing.T) {
 	}
 }
 
-func TestRatiosAreDrawnOnALogarithmicScale(t *testing.T) {
-	r := steady(3, nil)
-	for _, tt := range []struct {
-		ratio Ratio
-		want  ratioRow
-	}{
-		{Ratio{Value: 1, Low: 0.5, High: 2, Rounds: 3}, ratioRow{OnScale: true, At: 0.5, Low: 0.25, High: 0.75}},
-		{Ratio{Value: 16, Low: 2, High: 128, Rounds: 3}, ratioRow{Decided: true, At: 1, Low: 0.75, High: 1, AboveScale: true}},
-		{Ratio{Value: 0.5, Low: 0.1, High: 4, Rounds: 3}, ratioRow{OnScale: true, At: 0.25, Low: 0, High: 1, BelowScale: true}},
-		{Ratio{Value: 2, Low: 1, High: 4, Rounds: 3}.censored(false, true), ratioRow{OnScale: true, At: 0.75, Low: 0.5, High: 1, AboveScale: true}},
-		{Ratio{Value: 1, Low: 0.5, High: 2, Rounds: 3}.censored(true, true), ratioRow{Void: true}},
-		{Ratio{Value: 2, High: math.Inf(1), Rounds: 1}, ratioRow{OnScale: true, At: 0.75, Low: 0.75, High: 0.75}},
-	} {
-		if got := r.ratioCharts(summary{Matches: []match{{Lines: []line{{Ratio: tt.ratio}}}}})[0].Rows[0]; got != tt.want {
-			t.Errorf("%+v: got %+v, want %+v", tt.ratio, got, tt.want)
-		}
+func TestLatencyIsDrawnAgainstTheLoad(t *testing.T) {
+	r := withCurve()
+	charts := r.loadCharts(judge(r))
+	if len(charts) != 2 {
+		t.Fatalf("got %d charts, want the median and the 99th percentile", len(charts))
+	}
+	var lines []string
+	for _, c := range charts[0].Plot.Curves {
+		lines = append(lines, c.Name+": "+c.Line)
+	}
+	// The axes run from 100 to 10 000 records a second, and from 1 to 300 ms.
+	want := []string{"one: 0.00,80.74 50.00,80.74 100.00,40.37", "two: 0.00,80.74 50.00,40.37 100.00,0.00", "isr: 0.00,80.74 50.00,80.74 100.00,80.74"}
+	if diff := cmp.Diff(want, lines); diff != "" {
+		t.Error(diff)
+	}
+	unfolded, _, _ := strings.Cut(printed(t, r.PrintHTML), "<details")
+	wantAll(t, unfolded, byLoad, `points="0.00,80.74 50.00,40.37 100.00,0.00"`, ">10k<")
+	if strings.Contains(printed(t, steady(3, example).PrintHTML), byLoad) {
+		t.Error("a single rate has a curve")
+	}
+}
+
+func TestSentenceIsEscaped(t *testing.T) {
+	if got, want := sentence("choose <b>a--b with --rounds 20"), `choose &lt;b&gt;a--b with <span class="flag">--rounds</span> 20`; string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestCloseRatesShareALabel(t *testing.T) {
+	var labels []string
+	for _, mark := range rateTicks([]int{100, 110, 1500, 20_000}) {
+		labels = append(labels, mark.Text)
+	}
+	if diff := cmp.Diff([]string{"100", "", "1.5k", "20k"}, labels); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -42,7 +42,7 @@ func TestDifference(t *testing.T) {
 		}
 		return 1
 	})
-	if got := summaryOf(r); strings.Count(got, "): worse") != 1 || strings.Contains(got, "): better") || !strings.Contains(got, "choose one for faster commits.") {
+	if got := answerOf(t, r); strings.Count(got, ", worse") != 1 || strings.Contains(got, ", better") || !strings.Contains(got, "choose one for faster commits.") {
 		t.Errorf("want one difference:\n%s", got)
 	}
 }
@@ -51,16 +51,16 @@ func TestDifference(t *testing.T) {
 func TestRoundsArePaired(t *testing.T) {
 	r := steady(5, nil).add("commit_p50", 0, 1, 10, 100, 5, 50).add("commit_p50", 1, 2, 20, 200, 10, 100)
 	r.Samples = slices.Delete(r.Samples, 1, 2)
-	wantAll(t, summaryOf(r), "2.00 times the metadata commit latency (1.97 to 2.03): worse")
+	wantAll(t, answerOf(t, r), ", worse +100 % (+97 to +103)")
 }
 
 // A violated guarantee is the headline, and the figures of that backend are void.
 func TestViolatedGuarantee(t *testing.T) {
 	r := simulated(7, 6, func(string) float64 { return 0.2 })
 	r.Faults = []Fault{{Contender: 1, Round: 2, During: "outage_kill", What: "3 acknowledged records were lost"}}
-	got := summaryOf(r)
-	if !strings.HasPrefix(got, "two cannot be trusted: 3 acknowledged records were lost (round 3") || strings.Contains(got, "two has") || !strings.Contains(got, "Do not use two,") {
-		t.Errorf("unexpected summary:\n%s", got)
+	got := answerOf(t, r)
+	if !strings.HasPrefix(got, "two cannot be trusted: 3 acknowledged records were lost (round 3") || strings.Contains(got, ", better") || !strings.Contains(got, "Do not use two,") {
+		t.Errorf("unexpected answer:\n%s", got)
 	}
 	if e := judge(r)[0].Estimates; e[0].Count == 0 || e[1].Count > 0 {
 		t.Errorf("only the second backend's figures should be void: %+v", e)

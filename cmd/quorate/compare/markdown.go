@@ -7,28 +7,76 @@ import (
 	"strings"
 )
 
-// PrintMarkdown writes the findings for a pull request.
+// PrintMarkdown writes the answer for a pull request, with the details folded away.
 func (r *Result) PrintMarkdown(w io.Writer) error {
 	findings := judge(r)
+	a := r.answer(findings)
 	var b strings.Builder
-	b.WriteString(summarize(r, findings).escaped().text("**%s**\n\n", "- "))
-	for _, t := range r.tables(findings) {
-		fmt.Fprintf(&b, "\n| %s |\n|%s\n", strings.Join(escapeAll(t.header), " | "), strings.Repeat("---|", len(t.header)))
-		for _, row := range t.rows {
-			for _, cell := range row {
-				fmt.Fprintf(&b, "| %s ", escape(fmt.Sprint(cell)))
-			}
-			b.WriteString("|\n")
-		}
+	for _, alert := range a.alerts() {
+		fmt.Fprintf(&b, "**%s**\n\n", escape(alert))
 	}
-	b.WriteString("\n")
+	fmt.Fprintf(&b, "**Recommendation:**\n\n- %s\n\n", strings.Join(escapeAll(a.Recommendation), "\n- "))
+	b.WriteString(a.Table.markdown(""))
+	for _, line := range a.Basis {
+		fmt.Fprintf(&b, "%s\n\n", escape(line))
+	}
+	fmt.Fprintf(&b, "<details><summary>Details</summary>\n\n%s\n\n", aboutCells)
+	for _, t := range r.tables(findings) {
+		rows := [][]string{escapeAll(t.header)}
+		for _, row := range t.rows {
+			var cells []string
+			for _, cell := range row {
+				cells = append(cells, escape(fmt.Sprint(cell)))
+			}
+			rows = append(rows, cells)
+		}
+		b.WriteString(markdownTable(rows))
+	}
+	b.WriteString(a.Further.markdown(furtherTitle))
 	for _, line := range r.notes() {
 		fmt.Fprintf(&b, "Note: %s\n\n", escape(line))
 	}
-	setup := fmt.Sprintf("%s, %d cores, %s, Quorate %s", r.Machine.CPU, r.Machine.Cores, r.Machine.Disk, r.Quorate)
-	fmt.Fprintf(&b, "%s. %s Repeat with %s.\n", escape(setup), aboutCells, codeSpan(r.Command))
+	fmt.Fprintf(&b, "%s. Repeat with %s.\n\n</details>\n", escape(r.setup()), codeSpan(r.Command))
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// markdown returns the table, or "" if it has no rows.
+func (t differences) markdown(title string) string {
+	if len(t.Rows) == 0 {
+		return ""
+	}
+	rows := [][]string{{title}}
+	for _, c := range t.Columns {
+		rows[0] = append(rows[0], escape(c.Name))
+	}
+	for _, row := range t.Rows {
+		cells := []string{escape(row.Name)}
+		for _, c := range row.Cells {
+			text := c.Value
+			if c.Verdict != "" {
+				text += ", **" + c.Verdict + "**"
+			}
+			if c.Shift != "" {
+				text += "<br>" + strings.TrimSpace(c.Shift+" "+c.Interval)
+			}
+			cells = append(cells, text)
+		}
+		rows = append(rows, cells)
+	}
+	return markdownTable(rows)
+}
+
+// markdownTable lays out a header and the rows below it. Their cells must have been escaped.
+func markdownTable(rows [][]string) string {
+	var b strings.Builder
+	for i, row := range rows {
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
+		if i == 0 {
+			fmt.Fprintf(&b, "|%s\n", strings.Repeat("---|", len(row)))
+		}
+	}
+	return b.String() + "\n"
 }
 
 // markup matches a command that our own text quotes, or else one character that Markdown would interpret.
@@ -49,19 +97,6 @@ var oneLine = strings.NewReplacer("\n", " ", "\r", " ")
 func escapeAll(texts []string) (out []string) {
 	for _, text := range texts {
 		out = append(out, escape(text))
-	}
-	return out
-}
-
-// escaped returns the summary with all its text escaped.
-func (s summary) escaped() summary {
-	out := summary{Violations: escapeAll(s.Violations), Warnings: escapeAll(s.Warnings), Basis: escapeAll(s.Basis), Recommendation: escapeAll(s.Recommendation)}
-	for _, m := range s.Matches {
-		escaped := match{Title: escape(m.Title), Column: m.Column}
-		for _, l := range m.Lines {
-			escaped.Lines = append(escaped.Lines, line{Ratio: l.Ratio, Claim: escape(l.Claim), Meaning: escape(l.Meaning)})
-		}
-		out.Matches = append(out.Matches, escaped)
 	}
 	return out
 }

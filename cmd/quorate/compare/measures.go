@@ -12,14 +12,17 @@ type Measure struct {
 	Label  string
 	Unit   string
 	Higher bool // more is better
-	// Name follows "1.2 times the" in the summary. A measure without one is only in the tables.
+	// Name heads the measure's row in the answer, and follows "the" in sentences. A measure without one is not compared.
 	Name string
 	// Better follows "choose it for" in the recommendation.
 	Better string
 
-	// least is the smallest difference that is a reason to choose, in Unit.
+	// absolute marks a measure whose differences are given in Unit, and not as shares. Outages are: one of 8 ms and one of
+	// 80 ms differ tenfold, and no client notices either.
+	absolute bool
+	// least is the smallest difference of an absolute measure that is a reason to choose.
 	least float64
-	// step is the interval at which the load retries, if that decides the value. It limits the measure's resolution.
+	// step is the resolution of an absolute measure, such as the interval at which the load retries.
 	step float64
 	// limit is how long a run waited before it noted "never"; see Result.limited.
 	limit float64
@@ -28,6 +31,7 @@ type Measure struct {
 // The questions, in the order in which they are answered.
 const (
 	records    = "Which one for my records?"
+	byLoad     = "How does latency grow with the load?"
 	commits    = "How fast do metadata changes commit?"
 	outages    = "How long am I down when something dies?"
 	partial    = "What if only some links fail?"
@@ -43,7 +47,9 @@ var Questions = map[string]string{
 }
 
 // onTopics reports whether a question is answered on topics, and so has a last column for in-sync replicas.
-func onTopics(question string) bool { return question == records || question == halfBroken }
+func onTopics(question string) bool {
+	return question == records || question == byLoad || question == halfBroken
+}
 
 // usageKey matches the keys of the measures that come from usageOf.
 var usageKey = regexp.MustCompile(`^(cpu_|idle_|memory_|written)`)
@@ -57,13 +63,13 @@ const retry = 0.05
 // Measures lists every measure. A run need not have all of them.
 var Measures = slices.Concat([]Measure{
 	{Key: "records_mb", Topic: records, Label: "throughput", Unit: "MB/s", Higher: true, Name: "throughput", Better: "higher throughput"},
-	{Key: "records_p50", Topic: records, Label: "producer to consumer, median", Unit: "ms", Name: "latency", Better: "lower latency"},
-	{Key: "records_p99", Topic: records, Label: "producer to consumer, 99th percentile", Unit: "ms", Name: "tail latency", Better: "lower tail latency"},
+	{Key: "records_p50", Topic: records, Label: "producer to consumer, median", Unit: "ms", Name: "median latency", Better: "lower latency"},
+	{Key: "records_p99", Topic: records, Label: "producer to consumer, 99th percentile", Unit: "ms", Name: "99th percentile of latency", Better: "lower tail latency"},
 	{Key: "cpu_record", Topic: records, Label: "CPU per record, plugins included", Unit: "µs", Name: "CPU per record", Better: "less CPU per record"},
 	{Key: "written_record", Topic: records, Label: "written to three disks per record", Unit: "KB", Name: "bytes written per record", Better: "fewer bytes written per record"},
-	{Key: "records_kill", Topic: records, Label: "outage: kill -9 of a partition's leader", Unit: "s", Name: "outage after a killed leader", Better: "replacing a killed leader sooner", least: retry, step: retry},
-	{Key: "records_freeze", Topic: records, Label: "outage: a follower freezes for 2 s", Unit: "s", Name: "outage with a frozen follower", Better: "riding out a frozen follower", least: retry},
-	{Key: "records_slow", Topic: records, Label: "outage: a follower's syncs take 200 ms", Unit: "s", Name: "outage with a follower's slow disk", Better: "riding out a follower's slow disk", least: retry},
+	{Key: "records_kill", Topic: records, Label: "outage: kill -9 of a partition's leader", Unit: "s", Name: "outage after a killed leader", Better: "replacing a killed leader sooner", absolute: true, least: retry, step: retry},
+	{Key: "records_freeze", Topic: records, Label: "outage: a follower freezes for 2 s", Unit: "s", Name: "outage with a frozen follower", Better: "riding out a frozen follower", absolute: true, least: retry},
+	{Key: "records_slow", Topic: records, Label: "outage: a follower's syncs take 200 ms", Unit: "s", Name: "outage with a follower's slow disk", Better: "riding out a follower's slow disk", absolute: true, least: retry},
 
 	{Key: "commit_p50", Topic: commits, Label: "commit, one in flight, median", Unit: "ms", Name: "metadata commit latency", Better: "faster commits"},
 	{Key: "commit_p99", Topic: commits, Label: "commit, one in flight, 99th percentile", Unit: "ms"},
@@ -74,12 +80,12 @@ var Measures = slices.Concat([]Measure{
 	{Key: "topics", Topic: commits, Label: "topics created", Unit: "/s", Higher: true, Name: "topics created per second", Better: "faster topic creation"},
 	{Key: "hop_p50", Topic: commits, Label: "to the backend and back, without consensus", Unit: "ms", Name: "round trip to the backend", Better: "a shorter round trip to the backend"},
 
-	{Key: "outage_stop", Topic: outages, Label: "graceful stop of the controller", Unit: "s", Name: "outage after a stopped controller", Better: "a faster handover", least: retry, step: retry},
-	{Key: "outage_plugin", Topic: outages, Label: "kill -9 of the controller's backend: metadata", Unit: "s", Name: "metadata outage after a killed plugin", Better: "recovering sooner from a killed plugin", least: retry, step: retry},
-	{Key: "outage_plugin_records", Topic: outages, Label: "kill -9 of the controller's backend: records", Unit: "s", Name: "record outage after a killed plugin", Better: "riding out a killed plugin", least: retry, step: retry},
-	{Key: "outage_kill", Topic: outages, Label: "kill -9 of the controller", Unit: "s", Name: "outage after a killed controller", Better: "replacing a killed controller sooner", least: retry, step: retry},
-	{Key: "outage_pause", Topic: outages, Label: "the controller freezes", Unit: "s", Name: "outage with a frozen controller", Better: "replacing a frozen controller sooner", least: retry, step: retry},
-	{Key: "outage_cut", Topic: outages, Label: "the controller is cut off", Unit: "s", Name: "outage with an isolated controller", Better: "replacing an isolated controller sooner", least: retry, step: retry},
+	{Key: "outage_stop", Topic: outages, Label: "graceful stop of the controller", Unit: "s", Name: "outage after a stopped controller", Better: "a faster handover", absolute: true, least: retry, step: retry},
+	{Key: "outage_plugin", Topic: outages, Label: "kill -9 of the controller's backend: metadata", Unit: "s", Name: "metadata outage after a killed plugin", Better: "recovering sooner from a killed plugin", absolute: true, least: retry, step: retry},
+	{Key: "outage_plugin_records", Topic: outages, Label: "kill -9 of the controller's backend: records", Unit: "s", Name: "record outage after a killed plugin", Better: "riding out a killed plugin", absolute: true, least: retry, step: retry},
+	{Key: "outage_kill", Topic: outages, Label: "kill -9 of the controller", Unit: "s", Name: "outage after a killed controller", Better: "replacing a killed controller sooner", absolute: true, least: retry, step: retry},
+	{Key: "outage_pause", Topic: outages, Label: "the controller freezes", Unit: "s", Name: "outage with a frozen controller", Better: "replacing a frozen controller sooner", absolute: true, least: retry, step: retry},
+	{Key: "outage_cut", Topic: outages, Label: "the controller is cut off", Unit: "s", Name: "outage with an isolated controller", Better: "replacing an isolated controller sooner", absolute: true, least: retry, step: retry},
 }, partialMeasures(), halfBrokenMeasures(), []Measure{
 	{Key: "cpu_node", Topic: cost, Label: "CPU per million records, total", Unit: "s", Name: "CPU under load", Better: "less CPU under load"},
 	{Key: "cpu_broker", Topic: cost, Label: "CPU per million records, brokers", Unit: "s"},

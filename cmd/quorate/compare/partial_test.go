@@ -30,7 +30,7 @@ func tried(t *testing.T, rounds int, outcomes ...[]availability) *Result {
 
 func always(a availability) []availability { return []availability{a} }
 
-func TestSummaryOfPartialFailures(t *testing.T) {
+func TestAnswerOfPartialFailures(t *testing.T) {
 	barelySlower := undisturbed
 	barelySlower.longest *= 3
 	unhealed := tried(t, 7, always(undisturbed), always(undisturbed))
@@ -41,29 +41,27 @@ func TestSummaryOfPartialFailures(t *testing.T) {
 		r    *Result
 		want []string
 	}{
-		{"equal", tried(t, 7, always(reelected), always(reelected)), []string{"no clear difference", "either one or two will do"}},
-		{"too short to matter", tried(t, 7, always(undisturbed), always(barelySlower)), []string{"worse, but too little", "either one or two will do"}},
+		{"equal", tried(t, 7, always(reelected), always(reelected)), []string{"+0.000 s (-0.028 to +0.028)", "either one or two will do"}},
+		{"too short to matter", tried(t, 7, always(undisturbed), always(barelySlower)), []string{"0.060 s 0.180 s +0.120 s (", "either one or two will do"}},
 		{"an election", tried(t, 7, always(reelected), always(undisturbed)), []string{
-			"0.060 times the wait for a commit in a constrained election (", "choose two for committing sooner in a constrained election",
+			"1.00 s 0.060 s, better -0.940 s (", "choose two for committing sooner in a constrained election",
 		}},
 		{"two are stuck", tried(t, 7, always(stuck), always(stuck), always(reelected)), []string{
-			"no ratio for the wait for a commit in a constrained election: one and two never recovered in 7 of 7 trials\n",
-			"(0.21 or less): better; one never recovered in 7 of 7 trials", "choose three for",
+			"never within 5 s never within 5 s 1.00 s, better -4.00 s (-3.93 or less)", "choose three for", "one and two never recovered in a trial",
 		}},
-		{"a single round", tried(t, 1, always(stuck), always(reelected)), []string{"no interval from 1 round; one never recovered in 1 of 1 trial", "too short to choose"}},
-		{"the second is stuck", tried(t, 7, always(reelected), always(stuck)), []string{" or more): worse; two never recovered in 7 of 7 trials, counted as 5 s"}},
+		{"a single round", tried(t, 1, always(stuck), always(reelected)), []string{"never within 5 s 1.00 s " + tooVague, "too short to choose"}},
+		{"the second is stuck", tried(t, 7, always(reelected), always(stuck)), []string{"1.00 s never within 5 s, worse +4.00 s (+3.94 or more)"}},
 		{"once not healed", unhealed, []string{
-			" or more): no clear difference; it could be of any size; two never recovered in 1 of 7 trials, counted as 10 s",
-			"; two never recovered in a trial of the recovery time after a constrained election).", "could still differ by any amount",
+			"0.050 s never in 1 of 7 trials " + tooVague, "(two never recovered in a trial of the recovery time after a constrained election).",
 		}},
 	} {
-		t.Run(tt.name, func(t *testing.T) { wantAll(t, summaryOf(tt.r), tt.want...) })
+		t.Run(tt.name, func(t *testing.T) { wantAll(t, answerOf(t, tt.r), tt.want...) })
 	}
 }
 
 func TestNeverInEveryFormat(t *testing.T) {
 	r := tried(t, 8, always(stuck), []availability{stuck, reelected, reelected}, always(undisturbed))
-	everywhere := []string{"one never recovered in 8 of 8 trials", "two: never in 3 of 8 trials", "on the backends alone"}
+	everywhere := []string{"one and two never recovered in a trial", "two: never in 3 of 8 trials", "on the backends alone"}
 	for name, tt := range map[string]struct {
 		write func(io.Writer) error
 		want  []string
@@ -73,7 +71,7 @@ func TestNeverInEveryFormat(t *testing.T) {
 		"html":     {r.PrintHTML, append(everywhere, "<td>never within 5 s<", "<small>1.00 to never</small>", `"value":5,"never":true`)},
 		"bench":    {r.PrintBenchmarks, []string{"ConstrainedWait/backend=one 1 5 s 1 never", "ConstrainedWait/backend=two 1 1 s 0 never", "Share/backend=two 1 80 percent"}},
 		"diff": {func(w io.Writer) error { return PrintDiff(w, r, tried(t, 8, always(reelected))) }, []string{
-			"one constrained election: longest wait for a commit never within 5 s 1.00 s 0.20 times (",
+			"one constrained election: longest wait for a commit never within 5 s 1.00 s -4.00 s (",
 		}},
 		"diff of equals": {func(w io.Writer) error { return PrintDiff(w, r, r) }, []string{"No difference is clear"}},
 	} {

@@ -63,7 +63,7 @@ func (p *progress) step(now time.Time, what string) {
 	const width = 20
 	round, filled := p.turns/p.turnsPerRound()+1, 0
 	text := fmt.Sprintf("round %d: %s", round, what)
-	if p.cfg.Focused {
+	if p.cfg.Focused && p.cfg.limit() == 0 {
 		used, left := min(now.Sub(p.began), p.cfg.quick()), "finishing"
 		if used < p.cfg.quick() {
 			left = fmt.Sprint((p.cfg.quick() - used).Round(time.Second), " left")

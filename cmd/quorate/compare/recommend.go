@@ -19,7 +19,7 @@ func recommend(r *Result, findings []Finding) (out []string) {
 	if all := doubts(r); len(all) > 0 {
 		return append(out, all...)
 	}
-	return append(out, reservation(findings))
+	return append(out, r.reservation(findings))
 }
 
 // choice is one of a user's two decisions: what keeps the metadata, or what replicates topics.
@@ -68,18 +68,17 @@ func (c choice) sentence() string {
 		clauses = append(clauses, join(why.labels, "or")+" for "+why.text)
 	}
 	var advice string
-	caveats := slices.Concat(c.wideOpen(candidates), c.unrecovered())
 	switch {
 	case len(clauses) > 0:
 		advice = "choose " + strings.Join(clauses, "; or ")
 	case c.isVague(candidates):
 		advice = "this run is too short to choose between " + enumerate(labels)
-		caveats = c.unrecovered()
 	case len(labels) == 2:
 		advice = fmt.Sprintf("either %s will do", join(labels, "or"))
 	default:
 		advice = fmt.Sprintf("any of %s will do", enumerate(labels))
 	}
+	caveats := c.unrecovered()
 	if c.lacksOutages() {
 		caveats = append(caveats, "outages were not measured")
 	}
@@ -94,29 +93,7 @@ func (c choice) lacksOutages() bool {
 	has := func(question string) bool {
 		return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Topic == question })
 	}
-	return !c.result.Focused && has(commits) && !has(outages)
-}
-
-// wideOpen returns a clause that names the measures which could still overturn the choice, if there are any: those that
-// are wide open between two candidates, or between the only one and another column.
-func (c choice) wideOpen(candidates []int) []string {
-	concerns := func(p Pair) bool {
-		a, b := slices.Contains(candidates, p.A), slices.Contains(candidates, p.B)
-		if len(candidates) == 1 {
-			return a || b
-		}
-		return a && b
-	}
-	var names []string
-	for _, f := range c.findings {
-		if slices.ContainsFunc(f.Pairs, func(p Pair) bool { return concerns(p) && f.isWideOpen(p) }) {
-			names = append(names, "the "+f.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return []string{"still wide open: " + enumerateFirst(names)}
+	return has(commits) && !has(outages)
 }
 
 // unrecovered returns clauses that name the columns which did not recover in some trial.
@@ -190,7 +167,7 @@ func (c choice) reasons(column int, rivals []int) string {
 }
 
 // isVague reports whether the lack of a clear difference among some columns says little: one of them leans ahead, or
-// most of their intervals allow a twofold difference.
+// most of their differences are vague.
 func (c choice) isVague(columns []int) bool {
 	pairs, wide := 0, 0
 	for _, f := range c.findings {
@@ -198,11 +175,11 @@ func (c choice) isVague(columns []int) bool {
 			if !slices.Contains(columns, p.A) || !slices.Contains(columns, p.B) {
 				continue
 			}
-			if p.leans() && f.matters(p.Base, p.Value) {
+			if p.leans() && f.matters(p.Difference) {
 				return true
 			}
 			pairs++
-			if f.isWideOpen(p) {
+			if f.isOpen(p) {
 				wide++
 			}
 		}
@@ -210,13 +187,8 @@ func (c choice) isVague(columns []int) bool {
 	return 2*wide > pairs
 }
 
-// couldMatter reports whether a pair is undecided, and its interval allows a difference that matters.
-func (m Measure) couldMatter(p Pair) bool {
-	return !p.isVoid() && !p.decided() && (m.matters(p.Base, p.Low) || m.matters(p.Base, p.High))
-}
-
-// isWideOpen reports whether a pair is undecided, and its interval allows a twofold difference that matters.
-func (m Measure) isWideOpen(p Pair) bool { return p.bound() > 2 && m.couldMatter(p) }
+// isOpen reports whether a pair is vague, and more rounds could change that.
+func (m Measure) isOpen(p Pair) bool { return !p.isVoid() && m.isVague(p.Difference) }
 
 // doubts returns a sentence for each reason not to rely on the recommendation. None may hide another, because each has
 // its own remedy.
@@ -256,29 +228,22 @@ func doubts(r *Result) (out []string) {
 }
 
 // reservation returns what most limits the recommendation of a run without doubts, and what to do about it.
-func reservation(findings []Finding) string {
-	f, p, open := leastCertain(findings)
-	again := fmt.Sprintf("--only %s --rounds %d", shortName(f.Topic), max(fullRounds, 2*p.Rounds))
-	switch {
-	case !open:
-		return "This holds for the machine and the load of this run."
-	case !p.hasInterval():
-		return fmt.Sprintf("The %s has too few rounds for an interval; measure it with %s.", f.Name, again)
-	default:
-		return fmt.Sprintf("The %s could still differ by %s; to narrow that, measure with %s.", f.Name, p.amount(), again)
-	}
-}
-
-// leastCertain returns the undecided pair with the widest interval among those that could matter.
-func leastCertain(findings []Finding) (finding Finding, pair Pair, found bool) {
+func (r *Result) reservation(findings []Finding) string {
+	var names, questions []string
 	for _, f := range findings {
-		for _, p := range f.Pairs {
-			if f.couldMatter(p) && (!found || p.bound() > pair.bound()) {
-				finding, pair, found = f, p, true
-			}
+		if slices.ContainsFunc(f.Pairs, f.isOpen) {
+			names = append(names, "the "+f.Name)
+			questions = append(questions, shortName(f.Topic))
 		}
 	}
-	return finding, pair, found
+	if len(names) == 0 {
+		return "This holds for the hardware and the load of this run."
+	}
+	flags := fmt.Sprint("--rounds ", max(fullRounds, 2*r.Rounds))
+	if r.Cluster == nil { // the default run measures some outages only in its first rounds
+		flags = fmt.Sprintf("--only %s %s", strings.Join(slices.Compact(questions), ","), flags)
+	}
+	return fmt.Sprintf("To decide %s between all contenders, measure with %s.", enumerateFirst(names), flags)
 }
 
 // shortName returns the name by which --only knows a question.

@@ -11,15 +11,12 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/cmd/lab/workload"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 	"github.com/quorate/quorate/consensus/host"
 )
 
 const (
-	streamTopic  = "stream"
-	streamWarmup = 700 * time.Millisecond
-	streamTime   = 1500 * time.Millisecond // at full speed
+	streamTopic = "stream"
 	// joinTimeout is how long a topic may take to move to its backend.
 	joinTimeout = 30 * time.Second
 )
@@ -175,74 +172,36 @@ func (b *testbed) watched(ctx context.Context, topic string, measures []string, 
 	if err := b.await(ctx, topic); err != nil {
 		return err
 	}
-	why, err := b.replication(topic).Watch(ctx, measure)
-	if why != "" {
-		for _, m := range measures {
-			b.run.fallbacks = append(b.run.fallbacks, b.visit.remark(m, why))
-		}
-	}
-	return err
+	return b.run.watch(ctx, b.visit, b.replication(topic), measures, measure)
 }
 
-// measureStream measures the latency at a steady rate, and then throughput and cost at full speed.
+// measureStream measures the workload on a new topic.
 func (b *testbed) measureStream(ctx context.Context) error {
-	w := b.run.cfg.Workload
 	if err := b.restoreVictim(ctx); err != nil {
 		return err
 	}
-	if err := b.cluster.CreateTopic(ctx, b.controller, streamTopic, int32(w.Partitions), replicas, nil); err != nil {
+	if err := b.cluster.CreateTopic(ctx, b.controller, streamTopic, int32(b.run.cfg.Workload.Partitions), replicas, nil); err != nil {
 		return err
 	}
-	measures := []string{"records_p50", "records_p99", "records_mb", "cpu_record", "written_record"}
-	return b.watched(ctx, streamTopic, measures, func() error {
-		s, err := workload.OpenStream(ctx, func(options ...kgo.Opt) (*kgo.Client, error) {
-			return kgo.NewClient(append(options, kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
-		}, streamTopic, w.RecordBytes)
-		if err != nil {
-			return err
-		}
-		defer s.Close()
-		paced, err := s.Paced(ctx, w.Rate, w.Rate) // for one second
-		if err != nil {
-			return err
-		}
-		if paced.Took > behindAfter {
-			b.run.warnOfBacklog(b.visit)
-		}
-		slices.Sort(paced.Latencies)
-		b.run.note(b.visit, "records_p50", middle(paced.Latencies))
-		b.run.note(b.visit, "records_p99", percentile(99).of(paced.Latencies))
-		return b.measureFullSpeed(ctx, s)
-	})
+	if err := b.await(ctx, streamTopic); err != nil {
+		return err
+	}
+	connect := func(options ...kgo.Opt) (*kgo.Client, error) {
+		return kgo.NewClient(append(options, kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
+	}
+	return stream{run: b.run, visit: b.visit, topic: b.replication(streamTopic), connect: connect, usage: b.usage}.measure(ctx)
 }
 
-func (b *testbed) measureFullSpeed(ctx context.Context, s *workload.Stream) error {
-	if _, err := s.FullSpeed(ctx, streamWarmup); err != nil {
-		return err
-	}
+// usage returns what all brokers and plugins have used.
+func (b *testbed) usage() (usage, error) {
 	var pids, brokers []int
 	for _, n := range b.cluster.Nodes() {
 		plugins, err := n.PluginPIDs()
 		if err != nil {
-			return err
+			return usage{}, err
 		}
 		pids = append(pids, plugins...)
 		brokers = append(brokers, n.PID())
 	}
-	before, err := usageOf(pids, brokers...)
-	if err != nil {
-		return err
-	}
-	full, err := s.FullSpeed(ctx, streamTime)
-	if err != nil {
-		return err
-	}
-	after, err := usageOf(pids, brokers...)
-	if err != nil {
-		return err
-	}
-	b.run.note(b.visit, "records_mb", float64(full.Records)*float64(b.run.cfg.Workload.RecordBytes)/1e6/full.Took.Seconds())
-	b.run.note(b.visit, "cpu_record", (after.cpu-before.cpu).Seconds()*1e6/float64(full.Records))
-	b.run.note(b.visit, "written_record", float64(after.written-before.written)/1e3/float64(full.Records))
-	return nil
+	return usageOf(pids, brokers...)
 }

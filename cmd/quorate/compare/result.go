@@ -33,6 +33,12 @@ type Result struct {
 	Samples     []Sample      `json:"samples"`
 	Faults      []Fault       `json:"faults,omitempty"`
 	Warnings    []string      `json:"warnings,omitempty"`
+	// Commit is that of the executable. It is empty in a release, whose version names the commit.
+	Commit string `json:"commit,omitempty"`
+	// Cluster is the user's own cluster, if the run took place there. Machine is then that of the clients.
+	Cluster *Cluster `json:"cluster,omitempty"`
+	// FailIfWorse is the share, such as 0.05, by which the second contender may be worse than the first.
+	FailIfWorse *float64 `json:"fail_if_worse,omitempty"`
 	// Focused marks the default run, which measures only the headlines.
 	Focused bool `json:"focused,omitempty"`
 	// Workload is the load on topics. It is zero in results of earlier versions, whose load was fixed.
@@ -47,8 +53,8 @@ type Result struct {
 
 // Sample is one value of a measure.
 type Sample struct {
-	// Measure is a key in Measures. With the prefix "isr/" it was measured on a topic with in-sync replicas, and the
-	// contender only kept the cluster's metadata.
+	// Measure is a key in Measures, or one such as load_5000_p99 on the curve of several rates. With the prefix "isr/"
+	// it was measured on a topic with in-sync replicas, and the contender only kept the cluster's metadata.
 	Measure string `json:"measure"`
 	// Contender is an index into Result.Contenders; Again marks the first contender's second turn in a round.
 	Contender int     `json:"contender"`
@@ -69,6 +75,7 @@ type Remark struct {
 
 // Fault is a violated guarantee.
 type Fault struct {
+	// Contender is an index into Result.Contenders. On an existing cluster, the next index stands for in-sync replicas.
 	Contender int    `json:"contender"`
 	Round     int    `json:"round"`
 	During    string `json:"during"`
@@ -95,6 +102,14 @@ func (r *Result) label(column int) string {
 	return r.Contenders[column].Label
 }
 
+// columnOf returns the column whose records a visit measures.
+func (r *Result) columnOf(v visit) int {
+	if v.again {
+		return len(r.Contenders)
+	}
+	return v.contender
+}
+
 // locate returns the key and the contender under which a column's values of a measure are stored.
 func (r *Result) locate(measure string, column int) (key string, contender int) {
 	if column == len(r.Contenders) {
@@ -113,7 +128,7 @@ func (r *Result) about(remarks []Remark, measure string, column int) []Remark {
 // has none.
 func (r *Result) samples(measure string, column int) (out []Sample) {
 	measure, contender := r.locate(measure, column)
-	if r.broken(contender) {
+	if r.broken(contender) || r.broken(column) {
 		return nil
 	}
 	for _, s := range r.Samples {

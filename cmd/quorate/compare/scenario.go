@@ -100,17 +100,17 @@ func (s scenario) measure(figure string) string { return partialPrefix + s.key +
 
 func (s scenario) measures() []Measure {
 	of := func(figure, label, unit string) Measure {
-		return Measure{Key: s.measure(figure), Topic: partial, Label: s.name + ": " + label, Unit: unit, Higher: figure == shareFigure}
+		return Measure{Key: s.measure(figure), Topic: partial, Label: s.name + ": " + label, Unit: unit, Higher: figure == shareFigure, absolute: true}
 	}
 	compared := func(m Measure, name, better string) Measure {
 		m.Name, m.Better = name+" a "+s.name, better+" a "+s.name
 		m.least, m.step = stall.Seconds(), pace.Seconds()
 		return m
 	}
-	// The share and the number of leaders can be zero, so they have no ratio.
 	share, leaders := of(shareFigure, "time with commits", "%"), of(leadersFigure, "leader changes", "")
 	share.least = 100 * stall.Seconds() / cutFor.Seconds()
-	leaders.least = 1
+	share.step = share.least
+	leaders.least, leaders.step = 1, 1
 	return []Measure{
 		compared(of(waitFigure, "longest wait for a commit", "s"), "wait for a commit in", "committing sooner in"),
 		share,

@@ -9,8 +9,6 @@ import (
 // differences so far: a run that stops when it likes what it sees finds more differences than there are.
 
 const (
-	// focusShare is the focused run's time for each backend, and for in-sync replicas.
-	focusShare = 103 * time.Second
 	// longRounds is the number of rounds with which a focused run begins, and which measure everything.
 	longRounds = usefulRounds
 	// isrTurn stands in an agenda for the turn of in-sync replicas.
@@ -18,7 +16,7 @@ const (
 )
 
 // headlines are the measures that users choose by. The focused run takes only the steps that measure them.
-var headlines = []string{"records_mb", "records_p50", "cpu_record", killTopic, freezeTopic, slowTopic, "commit_p50", killed.measure}
+var headlines = []string{"records_mb", "records_p50", "records_p99", "cpu_record", killTopic, freezeTopic, slowTopic, "commit_p50", killed.measure}
 
 func (m Measure) isHeadline() bool { return slices.Contains(headlines, m.Key) }
 
@@ -26,9 +24,18 @@ func hasHeadline(question string) bool {
 	return slices.ContainsFunc(Measures, func(m Measure) bool { return m.Topic == question && m.isHeadline() })
 }
 
-// canFocus reports whether the flags leave it to the run what to measure, and for how long.
-func (c Config) canFocus() bool {
-	return !c.All && !c.Full && c.Rounds == 0 && len(c.Only) == 0 && len(c.Skip) == 0
+// canFocus reports whether the flags leave it to the run what to measure.
+func (c Config) canFocus() bool { return !c.All && !c.Full && len(c.Only) == 0 && c.Connection == nil }
+
+// focusShare returns the focused run's time for each backend, and for in-sync replicas. A question that is skipped takes
+// its time with it, so that the others get no more rounds.
+func (c Config) focusShare() (share time.Duration) {
+	for question, part := range map[string]time.Duration{records: 79 * time.Second, commits: 10 * time.Second, outages: 14 * time.Second} {
+		if c.asks(question) {
+			share += part
+		}
+	}
+	return share
 }
 
 // agenda returns the optional steps that a round of the focused run takes. Stalled followers take long and have large
@@ -50,10 +57,13 @@ func (r *run) wants(key string) bool { return !r.cfg.Focused || slices.Contains(
 // mayEndAfter reports whether the clock may end the run after a number of rounds. Even on a slow machine, the quick run
 // has something to report, and the focused run has intervals.
 func (c Config) mayEndAfter(rounds int) bool {
+	if c.limit() > 0 {
+		return false
+	}
 	if c.Focused {
 		return rounds >= minRounds
 	}
-	return c.limit() == 0 && rounds > 0
+	return rounds > 0
 }
 
 // continues reports whether the run takes another round, given the times of those so far.

@@ -7,27 +7,20 @@ import (
 	"testing"
 )
 
-func logs(values ...float64) (out []float64) {
-	for _, v := range values {
-		out = append(out, math.Log(v))
-	}
-	return out
-}
-
-// The logarithms differ by 0.1, 0.2 and 0.3, so the standard error is 0.1/√3. Tables give t = 4.303 for two degrees of
+// The values differ by 0.1, 0.2 and 0.3, so the standard error is 0.1/√3. Tables give t = 4.303 for two degrees of
 // freedom, and 2.776 for four.
-func TestRatioAgainstTables(t *testing.T) {
+func TestIntervalsAgainstTables(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
-		got       Ratio
+		got       Difference
 		halfWidth float64
 	}{
-		{"paired", Measure{}.pairedRatio([]float64{5, 1, 3}, []float64{5.1, 1.2, 3.3}, 0.05), 4.303 * 0.1 / math.Sqrt(3)},
-		{"unpaired", Measure{}.unpairedRatio([]float64{0.9, 1, 1.1}, []float64{1.1, 1.2, 1.3}, 0.05), 2.776 * 0.1 * math.Sqrt(2.0/3)},
+		{"paired", Measure{}.pairedDifference([]float64{5, 1, 3}, []float64{5.1, 1.2, 3.3}, 0.05), 4.303 * 0.1 / math.Sqrt(3)},
+		{"unpaired", Measure{}.unpairedDifference([]float64{0.9, 1, 1.1}, []float64{1.1, 1.2, 1.3}, 0.05), 2.776 * 0.1 * math.Sqrt(2.0/3)},
 	} {
-		got, want := logs(tt.got.Low, tt.got.Value, tt.got.High), []float64{0.2 - tt.halfWidth, 0.2, 0.2 + tt.halfWidth}
+		got, want := []float64{tt.got.Low, tt.got.Value, tt.got.High}, []float64{0.2 - tt.halfWidth, 0.2, 0.2 + tt.halfWidth}
 		if !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) < 1e-4 }) {
-			t.Errorf("%s: got the logarithms %v, want %v", tt.name, got, want)
+			t.Errorf("%s: got %v, want %v", tt.name, got, want)
 		}
 	}
 }
@@ -51,8 +44,8 @@ func observed(r *rand.Rand, m Measure) float64 {
 	return math.Log(0.007+retries*retry) + 0.01*r.NormFloat64()
 }
 
-// addRound adds a round of the focused run, in which every figure of the second backend is multiplied by factor. The
-// machine drifts from round to round.
+// addRound adds a round of the focused run, in which the figures of the second backend are multiplied by factor. Its
+// outages instead include a random election timeout, with the mean timeoutOf. The machine drifts from round to round.
 func addRound(r *Result, random *rand.Rand, draw noise, factor float64) {
 	drift := 0.1 * random.NormFloat64()
 	for _, m := range Measures {
@@ -66,7 +59,9 @@ func addRound(r *Result, random *rand.Rand, draw noise, factor float64) {
 			}
 			s := Sample{Round: r.Rounds, Value: math.Exp(drift + draw(random, m))}
 			s.Measure, s.Contender = r.locate(m.Key, c)
-			if c == 1 {
+			if c == 1 && m.absolute {
+				s.Value += timeoutOf(factor) * (0.5 + random.Float64())
+			} else if c == 1 {
 				s.Value *= factor
 			}
 			r.Samples = append(r.Samples, s)
@@ -74,6 +69,9 @@ func addRound(r *Result, random *rand.Rand, draw noise, factor float64) {
 	}
 	r.Rounds++
 }
+
+// timeoutOf returns the time that makes an outage of one retry longer by a factor.
+func timeoutOf(factor float64) float64 { return (factor - 1) * retry }
 
 func focusedRun(random *rand.Rand, rounds int, draw noise, factor float64) *Result {
 	r := &Result{Focused: true, Workload: defaultWorkload, Contenders: make([]Contender, 2)}
@@ -83,13 +81,16 @@ func focusedRun(random *rand.Rand, rounds int, draw noise, factor float64) *Resu
 	return r
 }
 
-// misses reports whether any interval of a summary misses its true ratio. With a factor of 1, that is a false alarm.
+// misses reports whether any interval of a run misses its true difference. With a factor of 1, that is a false alarm.
 func misses(r *Result, factor float64) bool {
-	truth := []float64{1, factor, 1}
+	factors := []float64{1, factor, 1}
 	return slices.ContainsFunc(judge(r), func(f Finding) bool {
 		return slices.ContainsFunc(f.Pairs, func(p Pair) bool {
-			ratio := truth[p.B] / truth[p.A]
-			return ratio < p.Low || ratio > p.High
+			truth := math.Log(factors[p.B] / factors[p.A])
+			if f.absolute {
+				truth = timeoutOf(factors[p.B]) - timeoutOf(factors[p.A])
+			}
+			return truth < p.Low || truth > p.High
 		})
 	})
 }
@@ -184,7 +185,7 @@ func TestRetriesThatAgreeProveNothing(t *testing.T) {
 	r := steady(4, example).add(killTopic, 0, 0.057, 0.058, 0.057, 0.056).add(killTopic, 1, 0.108, 0.107, 0.109, 0.108)
 	for _, f := range judge(r) {
 		if f.Key == killTopic && f.Pairs[0].decided() {
-			t.Errorf("got %+v, want an interval that includes 1", f.Pairs[0].Ratio)
+			t.Errorf("got %+v, want an interval that includes 0", f.Pairs[0].Difference)
 		}
 	}
 }

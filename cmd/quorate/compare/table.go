@@ -11,31 +11,76 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// PrintTable writes the findings for a terminal. It ends with the summary, which therefore stays on the screen.
+// PrintTable writes the answer and then the details, for a terminal.
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
-	for _, t := range r.tables(findings) {
-		if r.crowded() {
+	a := r.answer(findings)
+	if err := r.printAnswer(w, a); err != nil {
+		return err
+	}
+	fmt.Fprintf(w, "\nDetails\n\n%s\n", aboutCells)
+	tables := r.tables(findings)
+	if r.crowded() {
+		for _, t := range tables {
 			t.narrow()
 		}
+	}
+	if len(a.Further.Rows) > 0 {
+		tables = append(tables, a.Further.grid(furtherTitle, r.crowded()))
+	}
+	for _, t := range tables {
 		for _, row := range t.rows {
 			row[0] = fmt.Sprint("  ", row[0])
 		}
-		fmt.Fprintln(w)
-		if err := output.Titled(w, t.header, t.rows); err != nil {
+		if err := t.print(w); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(w, "\n%s\n", aboutCells)
+	fmt.Fprintln(w)
 	for _, line := range r.notes() {
 		fmt.Fprintln(w, "Note:", line)
 	}
-	_, err := fmt.Fprintf(w, "\nSummary\n\n%s", summarize(r, findings).text("%s\n", "  "))
-	return err
+	return output.Line(w, "%s.", r.setup())
 }
 
-// aboutCells explains the tables.
-const aboutCells = "The tables give the median of all rounds, and their range."
+func (r *Result) printAnswer(w io.Writer, a answer) error {
+	for _, alert := range a.alerts() {
+		fmt.Fprintf(w, "%s\n\n", alert)
+	}
+	fmt.Fprintf(w, "Recommendation:\n  %s\n", strings.Join(a.Recommendation, "\n  "))
+	if len(a.Table.Rows) > 0 {
+		if err := a.Table.grid("", r.crowded()).print(w); err != nil {
+			return err
+		}
+	}
+	if len(a.Basis) > 0 {
+		fmt.Fprintf(w, "\n%s\n", strings.Join(a.Basis, "\n"))
+	}
+	return nil
+}
+
+// setup names the machine and the executable.
+func (r *Result) setup() string {
+	machine := fmt.Sprintf("%s, %d cores, %s", r.Machine.CPU, r.Machine.Cores, r.Machine.Disk)
+	if r.Cluster != nil {
+		machine = fmt.Sprintf("The clients ran on %s, %d cores", r.Machine.CPU, r.Machine.Cores)
+	}
+	return machine + ", " + r.build()
+}
+
+// build names the executable that took the measurements.
+func (r *Result) build() string {
+	if r.Commit == "" {
+		return "Quorate " + r.Quorate
+	}
+	return fmt.Sprintf("Quorate %s, commit %s", r.Quorate, r.Commit)
+}
+
+// furtherTitle heads the differences that did not fit into the answer.
+const furtherTitle = "Further means and differences"
+
+// aboutCells explains the tables of the details.
+const aboutCells = "The table for each question gives the median of all rounds, and their range."
 
 // grid is the table that answers one question. The question heads the column of labels.
 type grid struct {
@@ -49,6 +94,12 @@ func (g *grid) add(label string, cells []string) {
 		row = append(row, cell)
 	}
 	g.rows = append(g.rows, row)
+}
+
+// print writes the table after an empty line.
+func (g *grid) print(w io.Writer) error {
+	fmt.Fprintln(w)
+	return output.Titled(w, g.header, g.rows)
 }
 
 // tables arranges the abilities and the findings by question.
@@ -117,12 +168,12 @@ func (f Finding) remarks(r *Result) string {
 	return strings.Join(out, "; ")
 }
 
-// notes says what the run covered. What puts its figures in doubt is in the summary instead.
+// notes says what the run covered. What puts its figures in doubt is in the answer instead.
 func (r *Result) notes() []string {
 	var out []string
 	if r.Focused {
 		out = append(out, "--all also measures partial network failures, half-broken nodes, cost and bytes")
-	} else if !r.Full {
+	} else if !r.Full && r.Cluster == nil {
 		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and for longer", r.Rounds))
 	}
 	for _, contender := range r.Contenders {

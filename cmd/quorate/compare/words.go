@@ -82,33 +82,54 @@ func join(words []string, conjunction string) string {
 	return strings.Join(words[:last], ", ") + " " + conjunction + " " + words[last]
 }
 
-// multiple formats a ratio with two or three digits.
-func multiple(v float64) string {
+// tooVague stands in the place of a difference that is of no use.
+const tooVague = "not measured well enough"
+
+// amount formats a difference with its sign, and without its unit.
+func (m Measure) amount(v float64) string {
+	if m.absolute && math.Abs(v) < 1 && m.Unit == "s" {
+		return strings.Replace(fmt.Sprintf("%+.3f", v), "-0.000", "+0.000", 1)
+	}
+	if m.absolute {
+		return signed(v)
+	}
+	percent := 100 * math.Expm1(v)
+	if math.Abs(percent) < 1 {
+		return fmt.Sprintf("%+.1f", percent)
+	}
+	return fmt.Sprintf("%+.0f", percent)
+}
+
+func signed(v float64) string {
+	if v < 0 {
+		return "-" + number(-v)
+	}
+	return "+" + number(v)
+}
+
+// shift formats a difference with its unit, as in "+15 %" or "-0.250 s".
+func (m Measure) shift(v float64) string {
+	if m.absolute {
+		return strings.TrimSpace(m.amount(v) + " " + m.Unit)
+	}
+	return m.amount(v) + " %"
+}
+
+// interval formats the interval of a difference that has one, with at least one end.
+func (m Measure) interval(d Difference) string {
 	switch {
-	case v >= 10:
-		return fmt.Sprintf("%.0f", v)
-	case v >= 0.1:
-		return fmt.Sprintf("%.2f", v)
+	case d.unknownSecond:
+		return fmt.Sprintf("(%s or more)", m.amount(d.Low))
+	case d.unknownFirst:
+		return fmt.Sprintf("(%s or less)", m.amount(d.High))
 	default:
-		return fmt.Sprintf("%#.2g", v)
+		return fmt.Sprintf("(%s to %s)", m.amount(d.Low), m.amount(d.High))
 	}
 }
 
-// atMost says how large an undecided difference could be.
-func (q Ratio) atMost() string {
-	if math.IsInf(q.bound(), 1) {
-		return "it could be of any size"
+func (m Measure) direction(d Difference) string {
+	if m.favours(d) {
+		return "better"
 	}
-	return "it is at most " + q.amount() + " either way"
-}
-
-// amount returns the largest difference that the interval allows. It rounds a percentage up, because it follows "at most".
-func (q Ratio) amount() string {
-	if math.IsInf(q.bound(), 1) {
-		return "any amount"
-	}
-	if q.bound() < 2 {
-		return fmt.Sprintf("%.0f %%", math.Ceil(100*max(q.High-1, 1-q.Low)))
-	}
-	return "a factor of " + multiple(q.bound())
+	return "worse"
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/plugins/etcdraft"
 )
 
-// fault is "slow", "late", "later", "lossy", "single", "stuck" or "garbling".
+// fault is "slow", "late", "later", "lossy", "single", "stuck" or "garbling". Any other word plants none.
 var fault string
 
 const (
@@ -28,7 +28,7 @@ const (
 // plugin and the timer's error, which no factor applies to, are negligible.
 const lateBy = 40 * time.Millisecond
 
-var stretch = map[string]float64{"late": 1, "later": 1.15}
+var stretch = map[string]float64{"late": 1, "later": 1.2}
 
 func main() { sdk.Serve(backend{etcdraft.New()}) }
 
