@@ -74,7 +74,7 @@ func isMissing(ctx context.Context, s stored.Store, key string) error {
 	case err == nil:
 		return fmt.Errorf("Get returns %.20q, want stored.ErrMissing", value)
 	case !errors.Is(err, stored.ErrMissing):
-		return fmt.Errorf("%w: Get returns the error %q, want stored.ErrMissing", errRead, err)
+		return fmt.Errorf("%w: Get must return stored.ErrMissing, but fails with: %w", errRead, err)
 	}
 	return nil
 }
