@@ -139,7 +139,7 @@ func AppendFetchResponse(dst []byte, inserts []Insert, correlationID int32, r *F
 	if r.IsFlexible() {
 		dst = append(dst, 0) // no tags
 	}
-	e := fetchEncoder{encoder: encoder{dst: dst, version: r.Version, flexible: r.IsFlexible()}, inserts: inserts}
+	e := fetchEncoder{dst: dst, version: r.Version, flexible: r.IsFlexible(), inserts: inserts}
 	e.response(r)
 	size := len(e.dst) - start - 4 + e.records
 	if size > math.MaxInt32 {

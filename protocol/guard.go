@@ -27,7 +27,7 @@ type guard struct {
 // the allocator. It returns an error if body declares a false length or the total
 // exceeds limit. Bytes that the decoded request shares with body are not counted.
 func measure(s *shape, body []byte, flexible bool, limit int) (int, error) {
-	g := guard{cursor: cursor{src: body}, flexible: flexible, limit: limit}
+	g := guard{src: body, flexible: flexible, limit: limit}
 	g.charge(s.memory)
 	g.walk(s)
 	switch {

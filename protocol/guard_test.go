@@ -89,7 +89,7 @@ func TestGuardFollowsEveryRequest(t *testing.T) {
 			populate(rng, reflect.ValueOf(req).Elem(), 0)
 			req.SetVersion(version)
 			body := req.AppendTo(nil)
-			g := guard{cursor: cursor{src: body}, flexible: req.IsFlexible(), limit: 1 << 30}
+			g := guard{src: body, flexible: req.IsFlexible(), limit: 1 << 30}
 			g.walk(shapeOf(req))
 			if g.bad || len(g.src) != 0 {
 				t.Fatalf("%s v%d: bad=%v, %d of %d bytes left over", kmsg.NameForKey(req.Key()), version, g.bad, len(g.src), len(body))

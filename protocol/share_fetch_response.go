@@ -84,7 +84,7 @@ func (p *SharedPartition) recordsSize() (n int) {
 
 // AppendFrame appends the length-prefixed response without the records, and returns their positions.
 func (r *ShareFetchResponse) AppendFrame(dst []byte, correlationID int32) ([]byte, []Insert, error) {
-	e := fetchEncoder{encoder: encoder{dst: dst, version: r.Version, flexible: true}}
+	e := fetchEncoder{dst: dst, version: r.Version, flexible: true}
 	e.int32(0) // the length
 	e.int32(correlationID)
 	e.noTags()

@@ -24,11 +24,9 @@ func (b *Broker) buildMirrors() {
 		return broker
 	}
 	b.mirrors = mirror.New(mirror.Config{
-		Config: copier.Config{
-			BrokerID: b.cfg.BrokerID, Sources: b.cfg.Sources, Images: b.images, Logs: logs, Clock: b.cfg.clock,
-			Controller: controller.Reporter{Client: b.decisions, Peers: b.pool},
-		},
-		Static: b.cfg.Static, Peers: b.pool, Ready: b.replicas.Ready(), ControllerID: b.roster.Leader,
+		BrokerID: b.cfg.BrokerID, Sources: b.cfg.Sources, Images: b.images, Logs: logs, Clock: b.cfg.clock,
+		Controller: controller.Reporter{Client: b.decisions, Peers: b.pool},
+		Static:     b.cfg.Static, Peers: b.pool, Ready: b.replicas.Ready(), ControllerID: b.roster.Leader,
 		ActiveTerm:  b.controller.ActiveTerm,
 		Coordinator: coordinator, CopyOffsets: b.groups.CopyOffsets,
 	}, b.calls, b.log, b.registry)

@@ -37,7 +37,7 @@ func TestMessagesThatRaftMustNotSee(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			f, n := filter{lastIndex: 10, readTerm: 5, readCtx: 7}, &node{readyTerm: 5, readyIndex: 9}
-			status := raft.BasicStatus{HardState: &raftpb.HardState{Term: new(uint64(5))}, SoftState: raft.SoftState{RaftState: tt.state}}
+			status := raft.BasicStatus{HardState: &raftpb.HardState{Term: new(uint64(5))}, RaftState: tt.state}
 			if got := f.strayRead(n, tt.m, status); got != tt.strayRead {
 				t.Errorf("strayRead: %t, want %t", got, tt.strayRead)
 			}

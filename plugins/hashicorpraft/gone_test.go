@@ -83,7 +83,7 @@ func TestRefusedPreVoteEndsTheWait(t *testing.T) {
 	turn := make(chan bool, 1)
 	go func() { turn <- second.group.failover.awaitTurn(3, nil) }()
 	ask := func(from *node) {
-		req := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self), Addr: []byte(from.member.Address)}}
+		req := &raft.RequestPreVoteRequest{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self), Addr: []byte(from.member.Address)}
 		err := from.group.transport.NetworkTransport.RequestPreVote(second.group.self, raft.ServerAddress(second.member.Address), req, new(raft.RequestPreVoteResponse))
 		if err != nil {
 			t.Fatal(err)

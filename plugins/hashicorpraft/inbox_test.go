@@ -13,8 +13,8 @@ import (
 func sendHeartbeat(t *testing.T, from, to *node, term uint64) raft.AppendEntriesResponse {
 	t.Helper()
 	req := raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self), Addr: []byte(from.member.Address)},
-		Term:      term,
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self), Addr: []byte(from.member.Address),
+		Term: term,
 	}
 	var resp raft.AppendEntriesResponse
 	from.c.eventually("a heartbeat is answered", func() bool { // storing a new term can outlast the RPC timeout

@@ -80,7 +80,7 @@ func TestCandidateAsksAWeakerRivalAgain(t *testing.T) {
 					select {
 					case rpc := <-rival.Consumer():
 						rpc.Respond(&raft.RequestPreVoteResponse{Granted: asked > 0}, nil)
-						candidate.received(&raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("2")}, LastLogTerm: tt.term, LastLogIndex: tt.end})
+						candidate.received(&raft.RequestPreVoteRequest{ID: []byte("2"), LastLogTerm: tt.term, LastLogIndex: tt.end})
 					case <-t.Context().Done():
 						return
 					}

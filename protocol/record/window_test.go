@@ -103,7 +103,7 @@ func TestLargeBatchRestartsOnlyIfTheBombLaneIsFull(t *testing.T) {
 				bombLane <- struct{}{}
 			}
 			passes, bombs := 0, tt.bombs
-			err := b.read(decoderLimits{DecompressLimits: DecompressLimits{MaxBytes: tt.limit}}, func(w *window) error {
+			err := b.read(decoderLimits{MaxBytes: tt.limit}, func(w *window) error {
 				passes++
 				_, err := b.check(w, DefaultRules())
 				for ; bombs > 0; bombs-- {

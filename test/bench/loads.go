@@ -130,5 +130,5 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 	}
 	defer consumer.Close()
 	cpu, err := t.cpuOf(func() error { return workload.Drain(ctx, consumer, records, func(*kgo.Record) {}) })
-	return outcome{Outcome: workload.Outcome{Records: records, Took: time.Since(began)}, cpu: cpu}, err
+	return outcome{Records: records, Took: time.Since(began), cpu: cpu}, err
 }

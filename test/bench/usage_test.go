@@ -14,8 +14,10 @@ func TestBottleneck(t *testing.T) {
 		"both (CPU 90 %, disk 90 %)":    {busy: 90, idle: 10, written: 450e6},
 		"neither (CPU 50 %, disk 20 %)": {busy: 50, idle: 50, written: 100e6},
 	} {
-		o := outcome{usage: u}
-		o.Took = time.Second
+		o := outcome{
+			usage: u,
+			Took:  time.Second,
+		}
 		if got := bottleneck([]outcome{o}, 500); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -23,8 +25,10 @@ func TestBottleneck(t *testing.T) {
 }
 
 func TestWrittenBytesIncludeDirtyPages(t *testing.T) {
-	o := outcome{valueBytes: 100, replicas: 3, usage: usage{written: 4000, dirty: 2000}}
-	o.Records = 10
+	o := outcome{
+		valueBytes: 100, replicas: 3, usage: usage{written: 4000, dirty: 2000},
+		Records: 10,
+	}
 	if got := o.writtenPerByte(); got != 2 {
 		t.Errorf("got %v, want 2", got)
 	}

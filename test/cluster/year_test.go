@@ -41,7 +41,7 @@ func TestYear(t *testing.T) {
 	})
 	y.found(within(t, time.Minute))
 	begun := time.Now()
-	y.take(seededStep{yearStep: yearStep{name: "upgrade", do: (*year).upgrade}})
+	y.take(seededStep{name: "upgrade", do: (*year).upgrade})
 	for _, c := range listed {
 		y.take(c)
 	}

@@ -44,7 +44,7 @@ func TestMirrorSources(t *testing.T) {
 		t.Run(release.name, func(t *testing.T) {
 			ctx, fail := context.WithCancelCause(within(t, 2*time.Minute))
 			defer fail(nil)
-			m := &sourceMove{move: move{t: t, fail: fail, old: &secureKafka{t: t, dir: t.TempDir()}}, kafkaRelease: release}
+			m := &sourceMove{t: t, fail: fail, old: &secureKafka{t: t, dir: t.TempDir()}, kafkaRelease: release}
 			m.startKafka(ctx)
 			m.startQuorate(ctx)
 			m.copyOnlyRulesThatApply(ctx)

@@ -78,10 +78,10 @@ func mount(t *testing.T, dir, point string) *lossyFS {
 		t.Fatal(err)
 	}
 	root := &fs.LoopbackRoot{Path: dir, Dev: st.Dev}
-	first := &node{LoopbackNode: fs.LoopbackNode{RootData: root}, lossy: l}
+	first := &node{RootData: root, lossy: l}
 	root.RootNode = first
 	var err error
-	l.server, err = fs.Mount(point, first, &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true, FsName: "lossy", Name: "lossy"}})
+	l.server, err = fs.Mount(point, first, &fs.Options{DirectMountStrict: true, FsName: "lossy", Name: "lossy"})
 	if err != nil {
 		const needs = "power cuts and failing disks need /dev/fuse and permission to mount"
 		if os.Getenv("CI") != "" {
@@ -285,7 +285,7 @@ type node struct {
 
 // WrapChild wraps every child file and directory in a node.
 func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
-	return &node{LoopbackNode: fs.LoopbackNode{RootData: n.RootData}, lossy: n.lossy}
+	return &node{RootData: n.RootData, lossy: n.lossy}
 }
 
 func (n *node) backingPath() string {

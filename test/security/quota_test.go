@@ -120,8 +120,8 @@ func (c *cluster) bystanders(t *testing.T) []*bystander {
 		t.Fatalf("broker %d leads no partition of payments", leader)
 	}
 	all := []*bystander{
-		{usage: usage{name: "same-partition"}, topic: "orders"},
-		{usage: usage{name: "other-topic"}, topic: "payments", partition: int32(partition)},
+		{name: "same-partition", topic: "orders"},
+		{name: "other-topic", topic: "payments", partition: int32(partition)},
 	}
 	for _, b := range all {
 		b.client = c.metered(t, "admin", &b.usage, 64_000)

@@ -36,7 +36,7 @@ func TestOnlyBackgroundJobsRunBesideAWideOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var jobs []job
 		for i, l := range []load{light, wide, light, background, background} {
-			jobs = append(jobs, job{stage: stage{load: l}, label: fmt.Sprint(i)})
+			jobs = append(jobs, job{load: l, label: fmt.Sprint(i)})
 		}
 		began, ends := time.Now(), make([]string, len(jobs))
 		schedule(t.Context(), jobs, 3, func(_ context.Context, j job) result {

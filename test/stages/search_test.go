@@ -110,7 +110,7 @@ func TestAFindSurvivesTheEndOfTheSearch(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan result, 1)
 		go func() {
-			done <- (&workshop{}).run(ctx, job{stage: stage{tier: stress, command: script + "; (: >started; exec sleep 600)"}})
+			done <- (&workshop{}).run(ctx, job{tier: stress, command: script + "; (: >started; exec sleep 600)"})
 		}()
 		must.Eventually(t, "the job's start", func() bool { return os.Remove("started") == nil })
 		cancel()

@@ -58,7 +58,7 @@ func (r release) image(out, name string, executables []string) error {
 			return err
 		}
 		images = append(images, img)
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: platform}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Platform: platform})
 	}
 	files, err := layoutFiles(mutate.Annotations(index, r.annotations()).(v1.ImageIndex), tagged) //nolint:errcheck // it returns its argument's type
 	if err != nil {

@@ -47,7 +47,7 @@ func (r *run) sized(ctx context.Context, s *snapshot, planned []balance.Move) []
 	all := map[key]move{}
 	for k, under := range s.moving {
 		if r.goal.covers(k) && r.goal.awaits(under) {
-			all[k] = move{Move: balance.Move{Topic: k.topic, Partition: k.number, From: under.from, To: under.to}, UnderWay: true}
+			all[k] = move{Topic: k.topic, Partition: k.number, From: under.from, To: under.to, UnderWay: true}
 		}
 	}
 	for _, m := range planned {

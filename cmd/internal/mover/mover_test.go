@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view"
 )
@@ -47,7 +46,7 @@ func TestProgress(t *testing.T) {
 }
 
 func moveOf(partition int32, from, to []int32) move {
-	return move{Move: balance.Move{Topic: "t", Partition: partition, From: from, To: to}}
+	return move{Topic: "t", Partition: partition, From: from, To: to}
 }
 
 // Moves that were already under way take up places. Reordering and redirecting need none.

@@ -95,7 +95,7 @@ func TestOnlyMovesThatWillEndAreAwaited(t *testing.T) {
 func TestAnyIntactReplicaWillDo(t *testing.T) {
 	damage := func(state storage.DamageState, topic string, unrepaired int) func(*scrub) {
 		return func(s *scrub) {
-			s.state.Damage, s.state.Unrepaired = []storage.Damage{{PartitionRange: storage.PartitionRange{Topic: topic}, State: state}}, unrepaired
+			s.state.Damage, s.state.Unrepaired = []storage.Damage{{Topic: topic, State: state}}, unrepaired
 		}
 	}
 	intact, damaged, silent := func(*scrub) {}, damage(storage.NoCopy, "t", 1), func(s *scrub) { s.err = errors.New("it does not answer") }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestUncheckedReplicaIsRemovedOnlyByName(t *testing.T) {
-	inv := &inventory{entries: []entry{{Aside: storage.Aside{Name: "cut"}}, {Aside: storage.Aside{Name: "moved", Reason: storage.AwaitsCheck}}}}
+	inv := &inventory{entries: []entry{{Name: "cut"}, {Name: "moved", Reason: storage.AwaitsCheck}}}
 	if chosen, err := inv.choose(nil); err == nil {
 		t.Errorf("--all chose %v", chosen)
 	}

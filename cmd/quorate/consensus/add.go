@@ -36,7 +36,7 @@ command: it adds itself when it starts with cluster/join: true.`,
 				broker = int32(id)
 			}
 			return changeMember(cmd, nodes, "added as a learner", admin.MemberChange{
-				Op: "add", Member: admin.Member{Replica: id, Broker: broker, Address: at.String()},
+				Op: "add", Replica: id, Broker: broker, Address: at.String(),
 			})
 		},
 	}

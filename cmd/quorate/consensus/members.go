@@ -18,7 +18,7 @@ func changeByID(cmd *cobra.Command, nodes *adminclient.Nodes, arg, op, done stri
 	if err != nil {
 		return err
 	}
-	return changeMember(cmd, nodes, done, admin.MemberChange{Op: op, Member: admin.Member{Replica: id}})
+	return changeMember(cmd, nodes, done, admin.MemberChange{Op: op, Replica: id})
 }
 
 func replicaID(arg string) (uint64, error) {

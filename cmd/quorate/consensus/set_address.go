@@ -27,7 +27,7 @@ change consensus/peer/advertise in its config file, and start it at the new addr
 				return err
 			}
 			return changeMember(cmd, nodes, "is at "+at.String()+" now", admin.MemberChange{
-				Op: "set-address", Member: admin.Member{Replica: id, Address: at.String()},
+				Op: "set-address", Replica: id, Address: at.String(),
 			})
 		},
 	}

@@ -23,8 +23,10 @@ func TestRestoreNamesTheIncarnationOnlyWhereItIsNeeded(t *testing.T) {
 }
 
 func TestDryRunListsDoubtfulDeletions(t *testing.T) {
-	report := restoreText{DryRun: true, File: "metadata.qa"}
-	report.Doubts = []restoreplan.DoubtfulDeletion{{Partition: "orders-0", Node: 1, From: 0, End: 15}}
+	report := restoreText{
+		DryRun: true, File: "metadata.qa",
+		Doubts: []restoreplan.DoubtfulDeletion{{Partition: "orders-0", Node: 1, From: 0, End: 15}},
+	}
 	var got strings.Builder
 	must.NoError(t, report.print(&got))
 	const want = "quorate topic trim: PARTITION DELETED ON OFFSETS orders-0 1 0-14"

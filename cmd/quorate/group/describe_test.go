@@ -9,7 +9,7 @@ import (
 
 func TestAPartitionWithoutALeaderHasNoNumbers(t *testing.T) {
 	var out strings.Builder
-	err := describedGroup{Group: view.Group{Offsets: []view.GroupOffset{{Topic: "t", Committed: 1, End: -1, Lag: -1}}}}.print(&out)
+	err := describedGroup{Offsets: []view.GroupOffset{{Topic: "t", Committed: 1, End: -1, Lag: -1}}}.print(&out)
 	if err != nil || !strings.HasSuffix(strings.Join(strings.Fields(out.String()), " "), " t 0 1 - -") {
 		t.Errorf("got %v and\n%s", err, &out)
 	}

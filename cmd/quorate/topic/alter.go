@@ -71,7 +71,7 @@ replicas in other racks where it can, and first removes those that are out of sy
 			case partitions == 0 && len(values) == 0:
 				return cli.Usagef("topic alter needs --partitions, --replicas, --config or --unset")
 			}
-			a := &alteration{SettingsChange: kafka.SettingsChange{Kind: kmsg.ConfigResourceTypeTopic, Name: args[0], Values: values}, partitions: int(partitions)}
+			a := &alteration{Kind: kmsg.ConfigResourceTypeTopic, Name: args[0], Values: values, partitions: int(partitions)}
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				if err := a.run(ctx, client); err != nil {
 					return err

@@ -16,7 +16,7 @@ func (b *backend[M]) StartStepped(m seam.Machine) (seam.Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &stepped[M]{receiver: receiver[M]{inbox: l.inbox, algorithm: b.startAlgorithm(l, m)}, loop: l}, nil
+	return &stepped[M]{inbox: l.inbox, algorithm: b.startAlgorithm(l, m), loop: l}, nil
 }
 
 // ParseMessage implements seam.Backend.

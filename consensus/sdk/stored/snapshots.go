@@ -48,7 +48,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 		return fmt.Errorf("%w: the log has no entry %d", consensus.ErrInvalidArgument, m.Index)
 	}
 	id := blobID{kind: snapshotKind, index: m.Index, term: m.Term, nonce: rand.Uint64()}
-	newest, err := g.log.saveSnapshot(ctx, pointer{blob: blob{blobID: id}, format: m.Format}, data)
+	newest, err := g.log.saveSnapshot(ctx, pointer{blobID: id, format: m.Format}, data)
 	if err != nil {
 		return unreachable(err)
 	}

@@ -211,6 +211,6 @@ func TestSwitchFromFixedMembersKeepsAMajority(t *testing.T) {
 func TestOnlyAFailureCausesAPause(t *testing.T) {
 	s := wishing(t)
 	next, _ := s.decide()
-	s.img = apply(t, s.img, metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Wishes: next.Wishes}})
+	s.img = apply(t, s.img, metadata.SwitchRecord{Highest: 1, Wishes: next.Wishes})
 	s.step(t, StepPrepare)
 }

@@ -29,12 +29,12 @@ func newSuccessor(t *testing.T) *successor {
 	for n := range 3000 { // enough for two parts
 		records = append(records, metadata.TopicRecord{Name: fmt.Sprint(strings.Repeat("t", 200), n), ID: metadata.UUID{1, byte(n), byte(n >> 8)}})
 	}
-	frozen := apply(t, metadata.Empty(), append(records, metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.Frozen}})...)
+	frozen := apply(t, metadata.Empty(), append(records, metadata.SwitchRecord{Highest: 1, Step: metadata.Frozen})...)
 	image, err := copyOf(frozen)
 	if err != nil || len(image) <= partBytes {
 		t.Fatalf("the copy has %d bytes: %v", len(image), err)
 	}
-	sealed := apply(t, frozen, metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.HandedOver}})
+	sealed := apply(t, frozen, metadata.SwitchRecord{Highest: 1, Step: metadata.HandedOver})
 	s := &successor{consensustest.NewFake(), t, metadata.NewDelta(sealed).Image(100, 7, consensus.Gate{Term: 7, Sequence: 9}), image}
 	s.Elect(1)
 	s.append(payload(kindProbe, nil))

@@ -35,7 +35,7 @@ func (b ballot) setFenced(fenced bool, ids ...int32) {
 
 func (b ballot) report(id int32, end int64, risk election.LossRisk) {
 	b.t.polls.hear(election.Report{Broker: id, BrokerEpoch: int64(id), Entries: []election.Entry{
-		{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, Copy: election.Copy{End: end, LossRisk: risk}},
+		{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, End: end, LossRisk: risk},
 	}})
 }
 

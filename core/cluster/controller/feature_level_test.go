@@ -13,7 +13,7 @@ import (
 
 const latest = metadata.LatestFeatureLevel
 
-var mirroredOrders = metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: orders, Source: "old"}}
+var mirroredOrders = metadata.MirrorTopicRecord{TopicID: orders, Source: "old"}
 
 func registerAs(r *trial, id int32, features []kmsg.BrokerRegistrationRequestFeature) *kmsg.BrokerRegistrationResponse {
 	req := kmsg.NewPtrBrokerRegistrationRequest()

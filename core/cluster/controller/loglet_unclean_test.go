@@ -14,7 +14,7 @@ func orphanWith(risk election.LossRisk, ends ...int64) logletstate.State {
 	s := logletstate.State{Terms: 1}
 	for n, end := range ends {
 		s.Records += end
-		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: uint32(n + 1), Copy: election.Copy{LastEpoch: 1, End: end, LossRisk: risk}})
+		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: uint32(n + 1), LastEpoch: 1, End: end, LossRisk: risk})
 	}
 	return s
 }

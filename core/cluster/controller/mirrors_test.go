@@ -13,7 +13,7 @@ import (
 // A refresh that began before a forced promotion delivers its changes afterwards.
 func TestTakeoverFencesTheRefresh(t *testing.T) {
 	records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
-	r := testRound(image(t, append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old", ACLs: true}}, mirroredOrders)...))
+	r := testRound(image(t, append(records, metadata.MirrorRecord{Source: "old", ACLs: true}, mirroredOrders)...))
 	grant := acl.Binding{Pattern: acl.Pattern{Type: acl.Topic, Kind: acl.Literal, Name: "*"}, Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow}
 	for _, c := range []MirrorChange{
 		{Promote: []PromotedTopic{{ID: orders, Ends: []int64{7}}}},
@@ -36,7 +36,7 @@ func TestAMirrorChangesGroupsOneStepAtATime(t *testing.T) {
 		records := append(brokerRecords(1),
 			metadata.ConfigRecord{Resource: workers, Name: "share.auto.offset.reset", Value: new("earliest")})
 		if !dryRun {
-			records = append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}})
+			records = append(records, metadata.MirrorRecord{Source: "old"})
 		}
 		r := testRound(image(t, records...))
 		a := &mirrorAsk{change: MirrorChange{Source: "old", DryRun: dryRun, Groups: []GroupChange{

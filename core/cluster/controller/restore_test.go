@@ -15,7 +15,7 @@ import (
 // restoringRound has the mirrored topic orders, and tries to begin the restore of the topic "copy".
 func restoringRound(t *testing.T) (*trial, error) {
 	records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
-	r := testRound(image(t, append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}, mirroredOrders)...))
+	r := testRound(image(t, append(records, metadata.MirrorRecord{Source: "old"}, mirroredOrders)...))
 	return r, restoreStep(r, beginning("copy", "point"))
 }
 

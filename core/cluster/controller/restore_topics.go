@@ -55,7 +55,7 @@ func (d restoreDecider) prepareMirror() error {
 	for _, mark := range d.img.StaleRestoredMarks() {
 		d.draft.must(metadata.MirrorMarkRecord{MirrorMark: mark, Remove: true})
 	}
-	return d.draft.stage(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}})
+	return d.draft.stage(metadata.MirrorRecord{Source: metadata.RestoreSource})
 }
 
 // begin creates a read-only topic, or updates the settings of one that the same restore has created.
@@ -132,7 +132,7 @@ func (d restoreDecider) finish(c backups.Complete) error {
 	}
 	origin, _ := d.img.RestoreOrigin(t.ID)
 	records := []metadata.Record{
-		metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: t.ID, Source: metadata.RestoreSource}, Remove: true},
+		metadata.MirrorTopicRecord{TopicID: t.ID, Source: metadata.RestoreSource, Remove: true},
 		metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(t.ID, origin)},
 	}
 	for n, p := range t.Partitions {

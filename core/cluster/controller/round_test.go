@@ -100,7 +100,7 @@ func (r *trial) reportLogs() {
 		for n, p := range topic.Partitions {
 			for _, id := range p.Replicas {
 				if b, ok := r.delta.Broker(id); ok && !b.Fenced && p.Leader == metadata.NoLeader {
-					entry := election.Entry{Topic: topic.ID, Partition: int32(n), LeaderEpoch: p.LeaderEpoch, Copy: election.Copy{End: int64(100 - id)}}
+					entry := election.Entry{Topic: topic.ID, Partition: int32(n), LeaderEpoch: p.LeaderEpoch, End: int64(100 - id)}
 					r.t.polls.hear(election.Report{Broker: id, BrokerEpoch: b.Epoch, Entries: []election.Entry{entry}})
 				}
 			}

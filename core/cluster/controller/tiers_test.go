@@ -65,7 +65,7 @@ func TestReplacingTheEra(t *testing.T) {
 			metadata.TopicRecord{Name: "t", ID: key.Topic},
 			metadata.PartitionRecord{TopicID: key.Topic, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
 			metadata.TierEraRecord{Era: 9},
-			metadata.TierRecord{TierKey: key, Tier: metadata.Tier{Era: 9}},
+			metadata.TierRecord{TierKey: key, Era: 9},
 		}))
 		must.NoError(t, tierDecider{d}.replaceEra(tt.era))
 		if era := d.delta.TierEra(); metadata.TierEraDescends(era, 9) != tt.replaced || d.delta.Tier(key.Topic, 0).Era != era {

@@ -69,7 +69,7 @@ func (c *cluster) image(lineage checksum.Lineage, more ...metadata.Record) *meta
 	for id := int32(1); id <= 4; id++ {
 		records = append(records, metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id)})
 	}
-	records = append(records, metadata.LogletRecord{Loglet: metadata.Loglet{ID: theLoglet, Backend: "for-topics", Members: members, Leader: metadata.NoLeader}})
+	records = append(records, metadata.LogletRecord{ID: theLoglet, Backend: "for-topics", Members: members, Leader: metadata.NoLeader})
 	d := metadata.NewDelta(metadata.Empty())
 	if err := d.ReplayAll(append(records, more...)); err != nil {
 		c.Fatal(err)

@@ -42,7 +42,7 @@ func (h *helloHandler) helloFor(peer int32) hello {
 	s := h.file.get()
 	self := hello{
 		Cluster: h.cfg.ClusterID, origin: s.origin, Address: h.cfg.Advertise, Seen: s.Peers[peer],
-		dirState: dirState{Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: h.file.saved.Load().History},
+		Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: h.file.saved.Load().History,
 		Observer: h.observer.Load(), Running: h.running.Load(), Retired: s.Retired != "" || h.faulty.Load(),
 		Position: s.Position, Members: h.addresses.withoutAbandoned(s.Members), FounderDirs: s.FounderDirs,
 		ReportedBy: h.observerReport.Load().reporter(s.Replica), ReplicaAddresses: h.cfg.ReplicaAddresses,

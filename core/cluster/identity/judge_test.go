@@ -17,7 +17,7 @@ var threeVoters = members{{Node: 1, Replica: 1, Voter: true}, {Node: 2, Replica:
 func helloOf(node int32) hello {
 	return hello{
 		Cluster: "test", origin: origin{"f-1", "f-1"}, Members: threeVoters, Position: position{Term: 2, Index: 20},
-		dirState: dirState{Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node)},
+		Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node),
 	}
 }
 

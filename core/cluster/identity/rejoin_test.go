@@ -55,7 +55,7 @@ func TestWhenEnterSetsLogsAside(t *testing.T) {
 		}
 		emptyPeer = func(r *rig) {
 			r.local.Incarnation = "f-1"
-			r.peers["two:1"] = &hello{Cluster: "test", dirState: dirState{Node: 2}, Founders: []int32{1, 2, 3}}
+			r.peers["two:1"] = &hello{Cluster: "test", Node: 2, Founders: []int32{1, 2, 3}}
 		}
 		founded   = func(err error) func(*rig) { return func(r *rig) { r.cfg.Founded = func() error { return err } } }
 		thirdDown = func(r *rig) { delete(r.peers, "three:1") }

@@ -14,10 +14,11 @@ func (rec MirrorRecord) encode() *metadatapb.Record {
 }
 
 func decodeMirror(m *metadatapb.Mirror) Record {
-	return MirrorRecord{Remove: m.GetRemove(), Mirror: Mirror{
+	return MirrorRecord{
+		Remove: m.GetRemove(),
 		Source: m.GetSource(), ClusterID: m.GetClusterId(), Topics: m.GetTopics(), Exclude: m.GetExclude(), Groups: m.GetGroups(),
 		ACLs: m.GetAcls(), Paused: m.GetPaused(), BytesPerSecond: m.GetBytesPerSecond(), ReplicationFactor: m.GetReplicationFactor(),
-	}}
+	}
 }
 
 func (rec MirrorTopicRecord) encode() *metadatapb.Record {
@@ -29,9 +30,10 @@ func (rec MirrorTopicRecord) encode() *metadatapb.Record {
 func decodeMirrorTopic(m *metadatapb.MirrorTopic) (Record, error) {
 	id, err := decodeUUID(m.GetTopicId())
 	sourceID, sourceErr := decodeUUID(m.GetSourceId())
-	return MirrorTopicRecord{Remove: m.GetRemove(), MirrorTopic: MirrorTopic{
+	return MirrorTopicRecord{
+		Remove:  m.GetRemove(),
 		TopicID: id, Source: m.GetSource(), SourceID: sourceID, Paused: m.GetPaused(), Settings: m.GetSettings(),
-	}}, cmp.Or(err, sourceErr)
+	}, cmp.Or(err, sourceErr)
 }
 
 func (rec MirrorPositionRecord) encode() *metadatapb.Record {

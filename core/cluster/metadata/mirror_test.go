@@ -7,10 +7,10 @@ func drawMirror(t *rapid.T, img *Image, topic *Topic) Record {
 	flag, n := rapid.Bool().Draw(t, "flag"), rapid.Int32Range(0, 2).Draw(t, "n")
 	switch _, exists := img.Mirror("old"); {
 	case !exists:
-		return MirrorRecord{Mirror: Mirror{
+		return MirrorRecord{
 			Source: "old", ClusterID: "theirs", Topics: []string{"a*"}, Exclude: []string{"ab"}, Groups: []string{"*"},
 			ACLs: flag, Paused: !flag, BytesPerSecond: 7, ReplicationFactor: n,
-		}}
+		}
 	case n == 0:
 		return MirrorMarkRecord{MirrorMark{"old", PromotedMark, topic.Name}, flag}
 	case img.IsMirrored(topic.ID) && len(topic.Partitions) > 0 && n == 1:

@@ -183,9 +183,9 @@ func TestFollowsThroughASwitch(t *testing.T) {
 		n := c.observe(9, nil, 1).start()
 		c.with(func(b *broker) { b.hung = true }, 1, 2, 3)
 		for step := metadata.Prepared; step <= metadata.HandedOver; step++ {
-			c.commit(metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: step}})
+			c.commit(metadata.SwitchRecord{Highest: 1, Step: step})
 		}
-		c.commit(metadata.SwitchRecord{Switch: metadata.Switch{Generation: 1, Highest: 1, Step: metadata.Begun}})
+		c.commit(metadata.SwitchRecord{Generation: 1, Highest: 1, Step: metadata.Begun})
 		position := c.addTopic(1)
 		c.with(func(b *broker) { b.hung = false }, 1, 2, 3)
 		n.reaches(position, 3*pollWait)

@@ -83,10 +83,10 @@ func (s *Source) fetch(ctx context.Context, req fetchRequest) (resp fetchRespons
 	}
 	view, member := s.View()
 	if !member {
-		return fetchResponse{View: View{Addresses: view.Addresses}, Observer: true}, nil, nil
+		return fetchResponse{Addresses: view.Addresses, Observer: true}, nil, nil
 	}
 	img, _ := s.cfg.Tail.Image()
-	resp = fetchResponse{View: view, logPoint: logPoint{Position: img.Index, Epoch: img.NextBrokerEpoch}}
+	resp = fetchResponse{View: view, Position: img.Index, Epoch: img.NextBrokerEpoch}
 	resp.Leads = view.Leader == s.cfg.ReplicaID && img.Term == view.Term
 	if b, ok := img.Broker(req.Broker); ok {
 		resp.Registered = b.Replica

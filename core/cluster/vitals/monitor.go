@@ -82,7 +82,7 @@ func New(cfg Config, node Node, log *slog.Logger) *Monitor {
 	m := &Monitor{cfg: cfg, node: node, log: log.With("component", "vitals")}
 	m.applied.Store(metadata.Empty())
 	m.links.Store(new([]*link))
-	m.status.Store(&Status{Report: Report{Broker: cfg.BrokerID}})
+	m.status.Store(&Status{Broker: cfg.BrokerID})
 	m.verdict.Store(&Verdict{})
 	m.Watch(JobMetadata, func() time.Duration {
 		if node.Stopped != nil && node.Stopped() {

@@ -90,7 +90,7 @@ func upgraded(g *classicGroup) ([]*consumerMember, error) {
 		sub.instance, sub.clientID, sub.clientHost = old.instance, old.clientID, old.clientHost
 		sub.rebalanceTimeout, sub.classic.sessionTimeout = old.rebalanceTimeout, old.sessionTimeout
 		assigned := claim(readAssignment(img, old.assignment))
-		members = append(members, &consumerMember{id: old.id, subscription: sub, currentAssignment: currentAssignment{assigned: assigned}})
+		members = append(members, &consumerMember{id: old.id, subscription: sub, assigned: assigned})
 		reported[old.id] = owned
 	}
 	// A member may still be revoking what it reported when it last joined. That report can be older

@@ -39,7 +39,7 @@ func (b *broker) readShare(partition int32, from, to int64) {
 	if err != nil || resp.Loads[0].Error != protocol.None || resp.Loads[0].Start != from {
 		b.t.Fatalf("load partition %d: got %+v, %v, want start %d", partition, resp, err, from)
 	}
-	resp, err = b.ShareProgress(b.t.Context(), progress.Request{Group: "s", Saves: []progress.Save{{Key: key, Lease: 1, Sequence: 1, State: progress.State{Start: to}}}})
+	resp, err = b.ShareProgress(b.t.Context(), progress.Request{Group: "s", Saves: []progress.Save{{Key: key, Lease: 1, Sequence: 1, Start: to}}})
 	if err != nil || resp.Saves[0] != protocol.None {
 		b.t.Fatalf("save partition %d: %+v, %v", partition, resp, err)
 	}

@@ -54,7 +54,7 @@ func (s *shareStarts) of(key progress.Key) leased {
 
 func startingAt(offset int64, key progress.Key, img *metadata.Image) leased {
 	return leased{
-		State:   progress.State{Start: offset, Epoch: progress.NoEpoch},
+		Start: offset, Epoch: progress.NoEpoch,
 		knownAt: img.Index, birth: img.Partition(key.Topic, key.Partition).Birth,
 	}
 }

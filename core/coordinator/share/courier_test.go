@@ -430,7 +430,7 @@ func TestARecordThatIsSentBackGetsItsLetter(t *testing.T) {
 				batch.Add(1, nil, []byte("again"),
 					record.Header{Key: deadletter.TopicHeader, Value: []byte("dlq.2")}, record.Header{Key: "__quorate.dlq.trail", Value: []byte(c.trail)})
 				first, _ := b.Current().Topic("dlq.1")
-				_, err := deadletter.Inbox{Image: b.Current, Replicas: b.replicas}.Append(b.t.Context(), deadletter.Parcel{Key: progress.Key{Topic: first.ID}, Batch: batch.Bytes()})
+				_, err := deadletter.Inbox{Image: b.Current, Replicas: b.replicas}.Append(b.t.Context(), deadletter.Parcel{Topic: first.ID, Batch: batch.Bytes()})
 				b.must(err)
 				b.rejectFirst("dlq.1")
 				b.want("the trail", b.trails("dlq.2"), "["+c.want+"]")

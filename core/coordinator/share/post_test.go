@@ -158,7 +158,7 @@ func (b *broker) rejectUpTo(topic string, last int64) {
 	t, _ := b.Current().Topic(topic)
 	at := progress.Key{Topic: t.ID}
 	b.store.mu.Lock()
-	b.store.saved[at] = progress.Save{State: progress.State{Epoch: progress.NoEpoch, Ranges: []progress.Range{{Last: last, Deliveries: 1, Reason: progress.Rejected}}}}
+	b.store.saved[at] = progress.Save{Epoch: progress.NoEpoch, Ranges: []progress.Range{{Last: last, Deliveries: 1, Reason: progress.Rejected}}}
 	b.store.mu.Unlock()
 	b.remind(at)
 }

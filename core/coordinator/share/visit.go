@@ -113,7 +113,7 @@ const (
 func (f *fetch) read(q *queue, offsets int64) (yield, error) {
 	a, p := &f.appetite, f.portions[q]
 	if p == nil {
-		p = &portion{change: change{queue: q}}
+		p = &portion{queue: q}
 	}
 	from, ok, err := q.position(p.next, a.settings)
 	if !ok {

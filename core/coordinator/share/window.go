@@ -44,7 +44,7 @@ func restore(s progress.State) window {
 		if r.First > w.end() {
 			w.runs = append(w.runs, run{first: w.end(), last: r.First - 1})
 		}
-		restored := run{first: r.First, last: r.Last, status: status{deliveries: r.Deliveries, reason: r.Reason}}
+		restored := run{first: r.First, last: r.Last, deliveries: r.Deliveries, reason: r.Reason}
 		switch {
 		case r.Deliveries == 0:
 			restored.state = finished

@@ -62,7 +62,7 @@ func (g *group) write(ctx context.Context) {
 func (g *group) nextCall(ctx context.Context) *call {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c, ranges := &call{Request: progress.Request{Group: g.id}}, 0
+	c, ranges := &call{Group: g.id}, 0
 	for q := range g.unsaved {
 		if len(c.saves) == callPartitions || ranges >= callRanges {
 			break

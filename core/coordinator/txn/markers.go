@@ -55,7 +55,7 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 	var waits []func()
 	for _, rm := range req.Markers {
 		m := marker{
-			Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: rm.CoordinatorEpoch},
+			Type: record.Abort, CoordinatorEpoch: rm.CoordinatorEpoch,
 			producerID: rm.ProducerID, producerEpoch: rm.ProducerEpoch, decided: decisionTime(&rm.UnknownTags, w.replicas.Clock().Now()),
 			guard: replica.TransactionGuard{Bumped: rm.TransactionVersion >= bumpingVersion},
 		}
@@ -91,7 +91,7 @@ func (w *Markers) OpenTransactions() []replica.OpenTransaction { return w.replic
 // otherwise continue in this partition, and commit the rest of its transaction.
 func (w *Markers) Abort(ctx context.Context, x replica.OpenTransaction) error {
 	wait := w.begin(ctx, x.Topic, x.Partition, marker{
-		Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: max(0, x.CoordinatorEpoch)},
+		Type: record.Abort, CoordinatorEpoch: max(0, x.CoordinatorEpoch),
 		producerID: x.ProducerID, producerEpoch: min(x.ProducerEpoch, lastEpoch) + 1, decided: w.replicas.Clock().Now(),
 		guard: replica.TransactionGuard{Bumped: true, Only: &x.First}, leaderEpoch: &x.LeaderEpoch,
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/coordinator/share"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -36,7 +35,7 @@ func (a *shareAPI) shareAcknowledge(ctx context.Context, s *Session, req *kmsg.S
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			part := share.Part{Key: progress.Key{Topic: t.TopicID, Partition: p.Partition}}
+			part := share.Part{Topic: t.TopicID, Partition: p.Partition}
 			for _, b := range p.AcknowledgementBatches {
 				part.Acknowledgements = append(part.Acknowledgements, share.Acknowledgement{First: b.FirstOffset, Last: b.LastOffset, Types: b.AcknowledgeTypes})
 			}

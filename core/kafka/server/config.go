@@ -113,7 +113,7 @@ func DefaultConfig() Config {
 		MaxRequestBytes:       100 << 20,
 		MaxInflight:           16,
 		RequestMemory:         64 << 20,
-		Limits:                Limits{MaxConnections: 10_000},
+		MaxConnections:        10_000,
 		MaxClusterConnections: 384,
 		IdleTimeout:           10 * time.Minute,
 		ParkAfter:             time.Second,

@@ -289,7 +289,7 @@ func TestListenSaysWhatIsWrong(t *testing.T) {
 
 func TestConfigValidate(t *testing.T) {
 	t.Parallel()
-	bad := Config{Listeners: []ListenerConfig{{Name: "x"}, {Name: "x"}}, Limits: Limits{MaxConnections: -1}}
+	bad := Config{Listeners: []ListenerConfig{{Name: "x"}, {Name: "x"}}, MaxConnections: -1}
 	err := bad.Validate()
 	for _, want := range []string{`"x" is empty or not unique`, "MaxRequestBytes is 0", "MaxConnections"} {
 		if err == nil || !strings.Contains(err.Error(), want) {

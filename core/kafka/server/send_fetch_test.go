@@ -175,7 +175,7 @@ func filesAreSent(t *testing.T, listener string, minSendfile int) {
 	h := start(t, nil)
 	for i, size := range sizes {
 		h.handler.records[int32(i)] = func() protocol.Records {
-			return inTemp{counted: counted{released: &released}, file: file, at: int64(100 * i), size: size}
+			return inTemp{released: &released, file: file, at: int64(100 * i), size: size}
 		}
 	}
 	const readers = 4
@@ -232,7 +232,7 @@ func TestOnlyLargeRangesAreSentFromTheirFile(t *testing.T) {
 		h := start(t, nil)
 		var released, requests atomic.Int32
 		h.handler.records[0] = func() protocol.Records {
-			return watchedFile{inTemp{counted: counted{released: &released}, file: file, size: tt.size}, &requests}
+			return watchedFile{inTemp{released: &released, file: file, size: tt.size}, &requests}
 		}
 		c := h.dial(t, tt.listener)
 		c.send(request(5, fetchOf(1), 12))
@@ -254,7 +254,7 @@ func TestShortFileClosesConnection(t *testing.T) {
 			file := tempFile(t, noise(100<<10))
 			var released atomic.Int32
 			h.handler.records[0] = func() protocol.Records {
-				return inTemp{counted: counted{released: &released}, file: file, size: 100 << 10}
+				return inTemp{released: &released, file: file, size: 100 << 10}
 			}
 			if err := spoil(file); err != nil {
 				t.Fatal(err)
@@ -279,7 +279,7 @@ func TestSlowConsumerUsesLittleMemory(t *testing.T) {
 	file := tempFile(t, noise(8<<20))
 	var released atomic.Int32
 	h.handler.records[0] = func() protocol.Records {
-		return inTemp{counted: counted{released: &released}, file: file, size: 8 << 20}
+		return inTemp{released: &released, file: file, size: 8 << 20}
 	}
 	for range 20 {
 		h.dial(t, "clients").send(request(5, fetchOf(1), 12))
@@ -328,7 +328,7 @@ func BenchmarkFetchSend(b *testing.B) {
 	}
 	defer closeSocket(socket)
 	var released atomic.Int32
-	inKernel := inTemp{counted: counted{released: &released}, file: file, size: size}
+	inKernel := inTemp{released: &released, file: file, size: size}
 	for _, way := range []struct {
 		name    string
 		records func() protocol.Records

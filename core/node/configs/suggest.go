@@ -18,10 +18,10 @@ func nearest(text string, candidates []string) string {
 // nearestKey returns the key that an unknown key was probably meant to be, or "": a
 // sibling with a similar name, or a key elsewhere with the same name.
 func nearestKey(key string) string {
-	at := strings.LastIndex(key, "/")
+	before, after, ok := strings.CutLast(key, "/")
 	prefix, name := "", key
-	if at >= 0 {
-		prefix, name = key[:at], key[at+1:]
+	if ok {
+		prefix, name = before, after
 	}
 	parent := schema
 	if prefix != "" {

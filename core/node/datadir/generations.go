@@ -36,7 +36,7 @@ type Generations struct {
 
 // firstGeneration describes a directory that has never taken part in a switch.
 func firstGeneration(backend string) Generations {
-	return Generations{State: chain.State{Current: chain.Generation{Backend: backend}}, First: backend}
+	return Generations{Current: chain.Generation{Backend: backend}, First: backend}
 }
 
 // All returns the generations that are in use, the current one first.

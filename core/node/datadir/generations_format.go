@@ -80,7 +80,7 @@ func decodeGenerations(value string) (Generations, error) {
 		return Generations{}, errors.New("there is no current generation")
 	}
 	g := Generations{
-		State: chain.State{Current: *s.Current.load(), Next: s.Next.load(), Previous: s.Previous.load(), Highest: s.Highest},
+		Current: *s.Current.load(), Next: s.Next.load(), Previous: s.Previous.load(), Highest: s.Highest,
 		First: s.First, retired: s.Retired, unused: s.Unused,
 	}
 	return g, g.checkNames()

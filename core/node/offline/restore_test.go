@@ -37,7 +37,7 @@ func TestResolvePendingRestore(t *testing.T) {
 			_, err = dir.NewLogDir()
 			check(err)
 			check(dir.Prepare(datadir.Switch{Incarnation: "next", Kept: dir.KeptName(), Committed: tt.committed}))
-			r := &restoration{Restore: &Restore{Runner: Runner{Log: slog.New(slog.DiscardHandler)}, DryRun: tt.dryRun}, dir: dir}
+			r := &restoration{Restore: &Restore{Log: slog.New(slog.DiscardHandler), DryRun: tt.dryRun}, dir: dir}
 			check(r.resolvePending(tt.nodes))
 			pending, err := dir.Pending()
 			check(err)

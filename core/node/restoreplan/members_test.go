@@ -92,7 +92,7 @@ func TestCordonsAndSwitchesAreNotRestored(t *testing.T) {
 	cordon := func(id int32) metadata.Record {
 		return metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon, Value: new("*")}
 	}
-	file := imageOf(t, cordon(1), metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.Frozen}})
+	file := imageOf(t, cordon(1), metadata.SwitchRecord{Highest: 1, Step: metadata.Frozen})
 	p, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, imageOf(t, cordon(2)))})
 	must.NoError(t, err)
 	if img := p.Image; img.BrokerConfig(1, nil).Cordoned() || !img.BrokerConfig(2, nil).Cordoned() || img.Switch.Highest != 0 {

@@ -11,8 +11,8 @@ func TestRestoreUndoesNoMove(t *testing.T) {
 	with := func(more ...metadata.Record) *metadata.Image {
 		return imageOf(t, append(append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}), more...)...)
 	}
-	mirror := metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}
-	file := with(mirror, metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: ordersID, Source: "old"}})
+	mirror := metadata.MirrorRecord{Source: "old"}
+	file := with(mirror, metadata.MirrorTopicRecord{TopicID: ordersID, Source: "old"})
 	for name, tt := range map[string]struct {
 		present          *metadata.Image
 		mirrored, paused bool

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/logdir"
-	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -49,7 +48,7 @@ func orders(epoch int32, replicas []int32, isr ...int32) []metadata.Record {
 
 // own returns a node's replica of orders-0.
 func own(node, epoch int32, end int64, changes ...func(*logdir.Copy)) nodeCopy {
-	c := logdir.Copy{Dir: "orders-0", Topic: "orders", TopicID: ordersID, Own: true, Extent: log.Extent{End: end, LastEpoch: epoch, MaxEpoch: epoch}}
+	c := logdir.Copy{Dir: "orders-0", Topic: "orders", TopicID: ordersID, Own: true, End: end, LastEpoch: epoch, MaxEpoch: epoch}
 	for _, change := range changes {
 		change(&c)
 	}

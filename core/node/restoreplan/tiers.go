@@ -27,7 +27,7 @@ func (p *Plan) tierRecords(topics []topic) (records []metadata.Record) {
 			if p.Present != nil && present.Partition(t.id, n) == nil && !pointer.Off {
 				pointer = &metadata.Tier{Era: pointer.Era} // the topic was deleted, so its chunks may be gone
 			}
-			records = append(records, metadata.TierRecord{TierKey: metadata.TierKey{Topic: t.id, Partition: n}, Tier: *pointer})
+			records = append(records, metadata.TierRecord{Topic: t.id, Partition: n, Tier: *pointer})
 		}
 	}
 	for _, id := range cmp.Or(p.Present, file).TierPurges() {

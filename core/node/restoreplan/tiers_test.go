@@ -11,7 +11,7 @@ import (
 func TestTiersAreNotRolledBack(t *testing.T) {
 	tieredTo := func(end int64, more ...metadata.Record) *metadata.Image {
 		records := append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}, metadata.TierEraRecord{Era: 7},
-			metadata.TierRecord{TierKey: metadata.TierKey{Topic: ordersID}, Tier: metadata.Tier{Era: 7, End: end, Chunk: metadata.TierChunk{Name: "c"}}})
+			metadata.TierRecord{Topic: ordersID, Era: 7, End: end, Chunk: metadata.TierChunk{Name: "c"}})
 		return imageOf(t, append(records, more...)...)
 	}
 	for name, tt := range map[string]struct {

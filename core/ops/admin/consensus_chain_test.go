@@ -33,8 +33,8 @@ func TestStatusDuringASwitch(t *testing.T) {
 		return status(t, mux)
 	}
 	member := preparing{
-		{Generation: chain.Generation{Number: 3, Backend: "old"}, Role: "current", Client: current},
-		{Generation: chain.Generation{Number: 4, Backend: "new"}, Role: "next", Client: next},
+		{Number: 3, Backend: "old", Role: "current", Client: current},
+		{Number: 4, Backend: "new", Role: "next", Client: next},
 	}
 	s := get(member)
 	if s.Name != "old" || s.Generation != 3 || s.Plugin.State != "running" || len(s.Backends) != 2 {

@@ -98,7 +98,7 @@ func TestGateGrantsOnlyWhatAKafkaListenerWould(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			gate, _ := newGate(t, tc.authenticate, tc.kafka...)
-			login := Login{Identity: auth.Identity{User: "alice"}, Proof: tc.proof, Fingerprint: gate.credentials.Fingerprint("alice")}
+			login := Login{User: "alice", Proof: tc.proof, Fingerprint: gate.credentials.Fingerprint("alice")}
 			p, err := gate.Admit(arrivingAt(tc.at, tc.cert), login)
 			if p.Principal != tc.want || errors.Is(err, ErrNoLogin) != (tc.want == refused) {
 				t.Errorf("got %q, %v; want %q", p.Principal, err, tc.want)
@@ -136,7 +136,7 @@ func TestGateLogIn(t *testing.T) {
 func TestGateEndsExpiredTokens(t *testing.T) {
 	gate, _ := newGate(t, true, KafkaListener{Addr: tcp("::"), SASL: []string{auth.OAuthBearer}})
 	for left, want := range map[time.Duration]error{time.Hour: nil, -time.Second: ErrNoLogin} {
-		login := Login{Identity: auth.Identity{User: "alice", Expires: time.Now().Add(left)}, Proof: Token}
+		login := Login{User: "alice", Expires: time.Now().Add(left), Proof: Token}
 		if _, err := gate.Admit(arrivingAt("127.0.0.1", nil), login); !errors.Is(err, want) {
 			t.Errorf("with %v left: got %v, want %v", left, err, want)
 		}

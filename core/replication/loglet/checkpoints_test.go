@@ -18,7 +18,7 @@ func newCheckpoints(backend Backend) *checkpoints {
 }
 
 func checkpointAt(index uint64, p Partition) checkpoint {
-	return checkpoint{position: position{index: index}, ends: []partitionEnd{{p, int64(index)}}}
+	return checkpoint{index: index, ends: []partitionEnd{{p, int64(index)}}}
 }
 
 func TestOnlyStableCheckpointsAreSaved(t *testing.T) {

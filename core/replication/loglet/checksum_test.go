@@ -106,7 +106,7 @@ func TestCheckedFormats(t *testing.T) {
 	if want := strings.ReplaceAll("01 0000000000000002 0000000000000003 01 00000005 06 00000000 00000008 7ac82f6ee353eee5 01 00000005 00000002 6162", " ", ""); got != want {
 		t.Errorf("entry is %s, want %s", got, want)
 	}
-	snap := snapshot{position: position{index: 5, sum: 9}, slots: []slotState{{7, 8, 9, 10}}}
+	snap := snapshot{index: 5, sum: 9, slots: []slotState{{7, 8, 9, 10}}}
 	read := func(data []byte) (snapshot, error) {
 		return readSnapshot(consensus.SnapshotMeta{Index: 5, Format: snap.format()}, io.NopCloser(bytes.NewReader(data)), nil)
 	}

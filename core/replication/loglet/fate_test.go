@@ -24,7 +24,7 @@ func imageWith(t *testing.T, loglet, partition string) *metadata.Image {
 		return metadata.PartitionRecord{TopicID: theTopic, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderEpoch: epoch, UncleanEpoch: unclean}
 	}
 	records := map[string][]metadata.Record{
-		"exists":  {metadata.LogletRecord{Loglet: metadata.Loglet{ID: theLoglet, Backend: "raft", Leader: metadata.NoLeader, Members: []consensus.Member{{BrokerID: 2}}, Slots: 1}}},
+		"exists":  {metadata.LogletRecord{ID: theLoglet, Backend: "raft", Leader: metadata.NoLeader, Members: []consensus.Member{{BrokerID: 2}}, Slots: 1}},
 		"removed": {metadata.LogletIDRecord{Next: theLoglet + 1}},
 		"carried": {topic, at(7, 0)},
 		"sealed":  {topic, at(8, 0)},

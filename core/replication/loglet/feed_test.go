@@ -19,7 +19,7 @@ func (b *broker) opened() (spec consensus.GroupSpec) {
 
 // addLoglet records a second loglet with the same members, which is not formed.
 func (b *broker) addLoglet() {
-	b.record(metadata.LogletRecord{Loglet: metadata.Loglet{ID: theLoglet + 1, Backend: "raft", Leader: metadata.NoLeader, Members: b.loglet().Members}})
+	b.record(metadata.LogletRecord{ID: theLoglet + 1, Backend: "raft", Leader: metadata.NoLeader, Members: b.loglet().Members})
 }
 
 func TestOnlyANewLogletIsBootstrapped(t *testing.T) {
@@ -83,7 +83,7 @@ func TestSnapshotFromTheLeaderReplacesEntries(t *testing.T) {
 }
 
 func TestOnlyADamagedSnapshotIsFinal(t *testing.T) {
-	valid, meta := snapshot{position: position{index: 5}}.encode(), consensus.SnapshotMeta{Index: 5, Format: snapshotFormat}
+	valid, meta := snapshot{index: 5}.encode(), consensus.SnapshotMeta{Index: 5, Format: snapshotFormat}
 	for name, tt := range map[string]struct {
 		meta    consensus.SnapshotMeta
 		content io.Reader

@@ -31,7 +31,7 @@ func TestOrphanReportsItsCopies(t *testing.T) {
 		equal(b, "unread at first", b.state().Unread, true)
 		b.pass(b.cfg.MaxLagTime - 2*interval)
 		equal(b, "state", b.state(), logletstate.State{
-			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletstate.SlotCopy{{Slot: 1, Copy: election.Copy{End: 2, HighWatermark: 2}}, {Slot: 2}},
+			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletstate.SlotCopy{{Slot: 1, End: 2, HighWatermark: 2}, {Slot: 2}},
 		})
 		b.pass(interval)
 		equal(b, "abandoned", b.state().Abandoned, true)
@@ -132,7 +132,7 @@ func TestFormerMemberOnlyReportsItsCopies(t *testing.T) {
 		equal(b, "with a leader", b.state(), logletstate.State{})
 		b.orphan()
 		b.pass(interval)
-		equal(b, "state", b.state(), logletstate.State{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, Copy: election.Copy{End: 5}}}})
+		equal(b, "state", b.state(), logletstate.State{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, End: 5}}})
 		equal(b, "backends", len(b.set.Backends()), 0)
 		equal(b, "status", b.set.Status(), "[]")
 	})

@@ -40,7 +40,7 @@ type peer struct {
 func newRoster(cfg *Config, l *metadata.Loglet) *roster {
 	r := &roster{cfg: cfg}
 	for _, m := range l.Members {
-		r.members = append(r.members, &peer{Progress: Progress{Broker: m.BrokerID, Replica: m.ReplicaID}})
+		r.members = append(r.members, &peer{Broker: m.BrokerID, Replica: m.ReplicaID})
 		if m.BrokerID == cfg.BrokerID {
 			r.own = r.members[len(r.members)-1]
 		}

@@ -39,7 +39,7 @@ func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 	at := func(epoch, unclean int32) metadata.Record {
 		return metadata.PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderEpoch: epoch, UncleanEpoch: unclean}
 	}
-	exists := metadata.LogletRecord{Loglet: metadata.Loglet{ID: 2, Backend: "raft", Leader: metadata.NoLeader, Members: []consensus.Member{{BrokerID: 2}}}}
+	exists := metadata.LogletRecord{ID: 2, Backend: "raft", Leader: metadata.NoLeader, Members: []consensus.Member{{BrokerID: 2}}}
 	for name, tt := range map[string]struct {
 		records []metadata.Record
 		want    string

@@ -32,17 +32,17 @@ func scene(t *testing.T, states string, more ...metadata.Record) (*visit, *metad
 			records = append(records, metadata.TopicRecord{Name: name, ID: id}, metadata.PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 		}
 		if !is("new", "unreadable", "dropped", "promoted", "replaced", "lost", "own") {
-			records = append(records, metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: id, Source: "old", SourceID: id, Paused: is("paused")}})
+			records = append(records, metadata.MirrorTopicRecord{TopicID: id, Source: "old", SourceID: id, Paused: is("paused")})
 		}
 		if is("promoted", "dropped", "replaced", "lost") {
-			records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.PromotedMark, Name: name}})
+			records = append(records, metadata.MirrorMarkRecord{Source: "old", Kind: metadata.PromotedMark, Name: name})
 		}
 		switch state {
 		case "replaced":
 			ends := metadata.PromotedEnds{Topic: name, SourceID: metadata.UUID{9}}
-			records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.EndsMark, Name: ends.Mark()}})
+			records = append(records, metadata.MirrorMarkRecord{Source: "old", Kind: metadata.EndsMark, Name: ends.Mark()})
 		case "stopped":
-			records = append(records, metadata.MirrorPositionRecord{TopicID: id, MirrorPosition: metadata.MirrorPosition{Stopped: "overtaken"}})
+			records = append(records, metadata.MirrorPositionRecord{TopicID: id, Stopped: "overtaken"})
 		case "recreated":
 			theirs.ID[1]++
 		case "waiting":
@@ -171,8 +171,10 @@ func TestRetentionAtPromotion(t *testing.T) {
 	} {
 		v, img := scene(t, tt.state, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "pay"}, Name: tt.setting, Value: &tt.value})
 		pay, _ := img.Topic("pay")
-		report := copier.Report{Followed: time.Now().Add(-time.Minute)}
-		report.State = mirrors.State(tt.state)
+		report := copier.Report{
+			Followed: time.Now().Add(-time.Minute),
+			State:    mirrors.State(tt.state),
+		}
 		p := promotion{overseer: v.overseer("old"), img: img, reports: map[copier.ID]copier.Report{{Topic: payID}: report}}
 		if got := p.retention(pay, tt.checked); got != tt.want {
 			t.Errorf("%+v: got %d", tt, got)

@@ -41,7 +41,7 @@ func TestForcedPromotionSavesOldRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				records := []metadata.Record{metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: payID, Source: "old", Settings: strings.Fields(tt.theirs)}}}
+				records := []metadata.Record{metadata.MirrorTopicRecord{TopicID: payID, Source: "old", Settings: strings.Fields(tt.theirs)}}
 				for name, value := range settingsMap(strings.Fields(tt.ours)) {
 					records = append(records, metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "pay"), Name: name, Value: &value})
 				}
@@ -75,7 +75,7 @@ func TestOnlyCopiedQuotasChange(t *testing.T) {
 			q := metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named("a b")}, Kind: quota.Produce, Rate: tt.ours}
 			records := []metadata.Record{q}
 			if tt.copied {
-				records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.QuotaMark, Name: quotaMark(q)}})
+				records = append(records, metadata.MirrorMarkRecord{Source: "old", Kind: metadata.QuotaMark, Name: quotaMark(q)})
 			}
 			v, img := scene(t, "", records...)
 			v.cfg.Images = fixedImage{img: img}

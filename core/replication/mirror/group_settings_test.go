@@ -169,8 +169,8 @@ func TestADeadLetterTopicThatAppearsLater(t *testing.T) {
 			s.apply(metadata.TopicRecord{Name: "pay", ID: payID})
 			s.apply(metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "pay"), Name: settings.DeadLetterEnable, Value: new("true")})
 			if tt.source != "" {
-				s.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: tt.source}})
-				s.apply(metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: payID, Source: tt.source}})
+				s.apply(metadata.MirrorRecord{Source: tt.source})
+				s.apply(metadata.MirrorTopicRecord{TopicID: payID, Source: tt.source})
 			}
 			for range 2 {
 				wantText(t, strings.Join(s.copy(mirrors.Copied, false).status.Caveats(), "\n"), tt.caveat)

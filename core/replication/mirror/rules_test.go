@@ -41,7 +41,7 @@ func TestWhenCopiedRulesAreRemoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, img := scene(t, tt.states, q, metadata.ACLRecord{Binding: denial},
-				metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.QuotaMark, Name: quotaMark(q)}},
+				metadata.MirrorMarkRecord{Source: "old", Kind: metadata.QuotaMark, Name: quotaMark(q)},
 				metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", denial)})
 			s := surround(t, v, img, &kmsg.DescribeClientQuotasResponse{}, &kmsg.DescribeACLsResponse{})
 			if tt.response != nil {

@@ -108,7 +108,7 @@ func (s *Service) status(ctx context.Context, img *metadata.Image, m metadata.Mi
 		found.Problems = []string{text(err)}
 	}
 	status := mirrors.Status{
-		Source: m.Source, ClusterID: m.ClusterID, Progress: mirrors.Progress{State: mirrors.Following},
+		Source: m.Source, ClusterID: m.ClusterID, State: mirrors.Following,
 		TopicPatterns: m.Topics, Exclude: m.Exclude, GroupPatterns: m.Groups, ACLs: m.ACLs, Throttle: m.BytesPerSecond,
 		Promoted: img.MirrorMarks(m.Source, metadata.PromotedMark), Refreshed: found.Refreshed,
 		Groups: slices.Clone(found.Groups), Problems: slices.Clone(found.Problems), Skipped: slices.Clone(found.Skipped),

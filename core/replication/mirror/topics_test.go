@@ -56,7 +56,7 @@ func TestWhichTopicsFollowTheSourcesRetention(t *testing.T) {
 
 // copiedWith records the settings that "pay" has from the source.
 func copiedWith(list string) metadata.Record {
-	return metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: payID, Source: "old", SourceID: payID, Settings: strings.Fields(list)}}
+	return metadata.MirrorTopicRecord{TopicID: payID, Source: "old", SourceID: payID, Settings: strings.Fields(list)}
 }
 
 // Local retention deletes records from the disks, so it follows only for a topic that is tiered here.

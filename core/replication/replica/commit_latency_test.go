@@ -11,7 +11,7 @@ import (
 func TestCommitLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, l := &Manager{host: &host{}}, &leadership{epoch: 1}
-		p := &Partition{localReplica: localReplica{host: m.host}}
+		p := &Partition{host: m.host}
 		p.leadership.Store(l)
 		commit := func(under *leadership, took time.Duration) {
 			p.timeCommit(under, 5, time.Now())

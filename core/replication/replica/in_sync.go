@@ -36,7 +36,7 @@ func (r *isrState) current() *leadership {
 }
 
 func newInSyncReplicas(local *localReplica) *inSyncReplicas {
-	r := &inSyncReplicas{isrState: isrState{localReplica: local}}
+	r := &inSyncReplicas{localReplica: local}
 	r.leader.isrState, r.follower.isrState = &r.isrState, &r.isrState
 	return r
 }

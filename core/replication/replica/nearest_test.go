@@ -35,7 +35,7 @@ func TestConsumersReadFromTheirRack(t *testing.T) {
 		{"the follower lacks the offset", 2, []int32{2}, end + 1, "read from 1"},
 		{"the follower is out of sync", 3, []int32{3}, 0, "read from 1"},
 	} {
-		part := FetchPart{TopicID: topic, ReadRequest: ReadRequest{Offset: tt.offset, MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, Nearby: tt.nearby}}
+		part := FetchPart{TopicID: topic, Offset: tt.offset, MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, Nearby: tt.nearby}
 		res := c.nodes[tt.broker].manager().Fetch(t.Context(), FetchPlan{Parts: []FetchPart{part}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour})[0]
 		got := protocol.CodeOf(res.Err).String()
 		if res.Records != nil {

@@ -29,7 +29,7 @@ func TestOpenTransactions(t *testing.T) {
 		}
 
 		restoring := metadata.MirrorTopic{TopicID: topic, Source: metadata.RestoreSource, Settings: []string{"origin"}}
-		c.commit(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: restoring.Source}}, metadata.MirrorTopicRecord{MirrorTopic: restoring})
+		c.commit(metadata.MirrorRecord{Source: restoring.Source}, metadata.MirrorTopicRecord{MirrorTopic: restoring})
 		c.elect(topic, 2)
 		synctest.Wait()
 		if got := c.nodes[2].m.OpenTransactions(); len(got) > 0 {

@@ -28,7 +28,7 @@ type Partition struct {
 
 func newPartition(h *host, key partitionKey, a assignment) *Partition {
 	dir := filepath.Join(h.cfg.DataDir, fmt.Sprintf("%s-%d", a.topic.Name, key.partition))
-	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, host: h, dir: dir}}
+	p := &Partition{key: key, topic: a.topic.Name, host: h, dir: dir}
 	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
 	r.discarder.replica = r

@@ -149,7 +149,7 @@ func TestFetchOfSeveralTieredPartitions(t *testing.T) {
 		id := c.topic(name, byte(i+1), []int32{1}, tieredSettings...)
 		c.write(id, 9)
 		c.awaitOffloaded(id)
-		plan.Parts = append(plan.Parts, FetchPart{TopicID: id, ReadRequest: ReadRequest{MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}})
+		plan.Parts = append(plan.Parts, FetchPart{TopicID: id, MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1})
 	}
 	c.store.hanging.Store(&c.objects(plan.Parts[0].TopicID)[0].Name)
 	c.await("a response with both", func() bool {
@@ -170,7 +170,7 @@ func TestResponseHoldsOnlyItsShareOfTheCache(t *testing.T) {
 	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
 	c.write(id, 9)
 	c.awaitOffloaded(id)
-	part := FetchPart{TopicID: id, ReadRequest: ReadRequest{MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}}
+	part := FetchPart{TopicID: id, MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}
 	_, _, err := c.read(id, 0, ReadUncommitted) // fills the cache
 	c.must(err)
 	results := c.nodes[1].m.Fetch(t.Context(), FetchPlan{Parts: []FetchPart{part, part}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour})

@@ -75,7 +75,7 @@ type note struct {
 }
 
 func newNote(o Origin, kind storage.Kind, reason string) note {
-	n := note{Aside: storage.Aside{Kind: kind, Topic: o.Topic, Partition: o.Partition, Reason: reason, Time: time.Now().UTC()}} //nolint:forbidigo // a date
+	n := note{Kind: kind, Topic: o.Topic, Partition: o.Partition, Reason: reason, Time: time.Now().UTC()} //nolint:forbidigo // a date
 	if o.Topic != "" {
 		n.TopicID = hex.EncodeToString(o.TopicID[:])
 	}

@@ -28,7 +28,7 @@ func (*largeTransfers) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Er
 
 func TestSpaceIsCountedInFragments(t *testing.T) {
 	dir := t.TempDir()
-	server, err := fs.Mount(dir, &largeTransfers{}, &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true}})
+	server, err := fs.Mount(dir, &largeTransfers{}, &fs.Options{DirectMountStrict: true})
 	if err != nil {
 		t.Skipf("SKIPPED, and so not tested: unusual block sizes, which need the right to mount FUSE: %v", err)
 	}

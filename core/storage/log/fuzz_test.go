@@ -26,11 +26,11 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.
 
 // sealed fixes the trailing checksum of a small file.
 func sealed(b []byte) []byte {
-	at := bytes.LastIndex(b, []byte("crc "))
-	if at < 0 {
+	before, _, ok := bytes.CutLast(b, []byte("crc "))
+	if !ok {
 		return b
 	}
-	return fmt.Appendf(slices.Clone(b[:at]), "crc %08x\n", checksum(b[:at]))
+	return fmt.Appendf(slices.Clone(before), "crc %08x\n", checksum(before))
 }
 
 // sealedSnapshot fixes the checksum of a producer snapshot.

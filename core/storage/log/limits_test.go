@@ -89,7 +89,7 @@ func TestJitterUsesItsWholeRangeAndLeavesAnAge(t *testing.T) {
 		w := writer{cfg: Config{SegmentAge: 4, SegmentJitter: jitter}}
 		var limits []time.Duration
 		for base := range int64(100) {
-			limits = append(limits, w.ageLimit(&segment{location: location{base: base}}))
+			limits = append(limits, w.ageLimit(&segment{base: base}))
 		}
 		slices.Sort(limits)
 		if limits = slices.Compact(limits); !slices.Equal(limits, want) {

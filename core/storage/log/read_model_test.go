@@ -393,7 +393,7 @@ func TestSpanFileHasTheBufferedBytes(t *testing.T) {
 	must.NoError(t, f.Append([]byte("abc"), 0))
 	h, err := f.Hold()
 	must.NoError(t, err)
-	span := &Span{file: h, fileRange: fileRange{at: 1, size: 2}}
+	span := &Span{file: h, at: 1, size: 2}
 	defer span.Release()
 	_, at, ok := span.File()
 	if got, err := os.ReadFile(f.Name()); !ok || at != 1 || string(got) != "abc" {

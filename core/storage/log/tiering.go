@@ -165,7 +165,7 @@ func (w *writer) keepSeed(start int64) error {
 
 // SpanOf returns a span of verified batches that are in memory and end before offset end. Its Release calls release.
 func SpanOf(batches []byte, end int64, release func()) *Span {
-	return &Span{fileRange: fileRange{size: int64(len(batches)), end: end}, file: &memoryFile{*bytes.NewReader(batches), release}}
+	return &Span{size: int64(len(batches)), end: end, file: &memoryFile{*bytes.NewReader(batches), release}}
 }
 
 // spanFile holds the bytes of a Span.

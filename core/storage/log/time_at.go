@@ -26,7 +26,7 @@ type Ahead struct {
 func (l *Log) TimeAt(from, upTo int64, committed bool) (ahead Ahead, err error) {
 	err = l.reader.stable(func(v *view) (err error) {
 		from, upTo := max(from, l.pub.start.Load()), min(upTo, l.pub.end.Load())
-		w := &lookahead{log: l, committed: committed, left: maxPassed, Ahead: Ahead{Next: from}}
+		w := &lookahead{log: l, committed: committed, left: maxPassed, Next: from}
 		for i := v.covering(from); from < upTo && i < len(v.segments) && v.segments[i].base < upTo && !w.done() && err == nil; i++ {
 			err = w.walk(v.segments[i], from, upTo)
 		}

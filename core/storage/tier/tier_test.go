@@ -57,7 +57,7 @@ func upload(t testing.TB, s bucket.Store, partition int32, chunks int64, valueBy
 	for i := range chunks {
 		end := 2*i + 2
 		next := &Trailer{
-			Folder: c.Folder, Entry: Entry{Ref: Ref{Name: Name{End: end, Version: i}.String()}, Base: end - 2, End: end},
+			Folder: c.Folder, Name: Name{End: end, Version: i}.String(), Base: end - 2, End: end,
 			Aborted: []producer.AbortedTransaction{longTransaction}, Producers: []byte("state"),
 		}
 		if i > 0 {
@@ -161,7 +161,7 @@ func TestEveryDamagedByteIsFound(t *testing.T) {
 func TestUploadRefusesBatchesThatDoNotFit(t *testing.T) {
 	for name, offsets := range map[string][]int64{"overlap": {9, 10, 11}, "gap": {11}, "repeat": {10, 10, 11}, "short": {10}, "long": {10, 11, 12}} {
 		var s bucket.Memory
-		err := Upload(t.Context(), &s, &Trailer{Entry: Entry{Ref: Ref{Name: "c"}, Base: 10, End: 12}, Start: 10}, func(int64) (b []byte, _ error) {
+		err := Upload(t.Context(), &s, &Trailer{Name: "c", Base: 10, End: 12, Start: 10}, func(int64) (b []byte, _ error) {
 			if len(offsets) > 0 {
 				b, offsets = batchAt(offsets[0], 1), offsets[1:]
 			}

@@ -9,7 +9,7 @@ import (
 
 func TestMirrorsFollowing(t *testing.T) {
 	in := func(id int32, state mirrors.State, reason string, seconds float64) mirrors.Partition {
-		return mirrors.Partition{Partition: id, Progress: mirrors.Progress{State: state}, Reason: reason, WaitingSeconds: seconds, SourceEnd: 1}
+		return mirrors.Partition{Partition: id, State: state, Reason: reason, WaitingSeconds: seconds, SourceEnd: 1}
 	}
 	got := mirrorsFollowing(Facts{Mirrors: []mirrors.Status{{Source: "old", Problems: []string{"no groups"}, Topics: []mirrors.Topic{{Name: "a", Partitions: []mirrors.Partition{
 		in(0, mirrors.Following, "", 0), in(1, mirrors.Paused, "", 0), in(2, mirrors.Waiting, "away", 59),

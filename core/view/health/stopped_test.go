@@ -10,7 +10,7 @@ import (
 
 func TestEachStoppedLogIsNamedOnce(t *testing.T) {
 	on := func(loglet uint64) replication.Topic {
-		return replication.Topic{Shares: []replication.Share{{State: replication.State{Loglet: loglet}}}}
+		return replication.Topic{Shares: []replication.Share{{Loglet: loglet}}}
 	}
 	got := logsAgree(Facts{
 		Replication: replication.Report{Topics: map[string]replication.Topic{"b": on(4), "a": on(4), "other": on(5)}},

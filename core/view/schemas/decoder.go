@@ -169,7 +169,7 @@ func (p *part) automatic(ctx context.Context, out *text, stored, header []byte) 
 }
 
 func (p *part) framed(ctx context.Context, out *text, f frame) Reading {
-	r := Reading{Form: Form{Schema: f.id}}
+	r := Reading{Schema: f.id}
 	s, err := p.lookups.schema(ctx, f.id)
 	p.work++ // it may have waited
 	switch {
@@ -197,7 +197,7 @@ func (p *part) framed(ctx context.Context, out *text, f frame) Reading {
 // withoutSchema shows what needs no schema. It guesses at Protobuf only if there is no registry, so that a failing
 // registry does not change the shape of the text.
 func withoutSchema(out *text, f frame, why error) Reading {
-	r, absent := Reading{Form: Form{Schema: f.id, Problem: why}}, errors.Is(why, ErrNoRegistry)
+	r, absent := Reading{Schema: f.id, Problem: why}, errors.Is(why, ErrNoRegistry)
 	if len(f.payload) > 1 && isJSON(f.payload) {
 		r.Text, r.Kind = f.payload, jsonKind
 		if absent {
@@ -244,7 +244,7 @@ var errNotInteger = errors.New("it is not an integer of 1, 2, 4 or 8 bytes")
 func asInteger(out *text, stored []byte) Reading {
 	kinds := [...]string{1: "int8", 2: "int16", 4: "int32", 8: "int64"}
 	if len(stored) >= len(kinds) || kinds[len(stored)] == "" {
-		return Reading{Form: Form{Problem: errNotInteger}}
+		return Reading{Problem: errNotInteger}
 	}
 	n := int64(int8(stored[0]))
 	for _, b := range stored[1:] {

@@ -90,8 +90,8 @@ func enumName(e protoreflect.EnumDescriptor, n protoreflect.EnumNumber) string {
 		return ""
 	}
 	name := string(value.Name())
-	if at := strings.LastIndex(name, enumSuffix); at >= 0 {
-		return name[:at]
+	if before, _, ok := strings.CutLast(name, enumSuffix); ok {
+		return before
 	}
 	return name
 }

@@ -183,7 +183,7 @@ func (p *plugin) SaveSnapshot(ctx context.Context, _ consensus.GroupID, m consen
 		switch {
 		case m.Index <= p.dir.snapshot.Index:
 			return consensus.ErrSnapshotStale
-		case !p.dir.holds(stored{Entry: consensus.Entry{Index: m.Index, Term: m.Term}}):
+		case !p.dir.holds(stored{Index: m.Index, Term: m.Term}):
 			p.m.c.history.violate(imagesAgree, anyPartition, "%v saves a snapshot of entry %d in term %d, which %v does not hold", p.m, m.Index, m.Term, p)
 			return consensus.ErrInvalidArgument
 		case m.Index > p.commit: // the plugin has restarted since

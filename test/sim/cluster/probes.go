@@ -84,7 +84,7 @@ func (c *cluster) loyalClient(ctx context.Context, name string, home *machine) *
 // probes creates their topics, and returns those that must succeed in this ordeal. Most begin on the ill node.
 func (p *patient) probes(ctx context.Context) (all []*probe) {
 	add := func(c *client, slack time.Duration, step func(context.Context) error) *probe {
-		all = append(all, &probe{actor: actor{client: c, pace: probePace, step: step}, slack: slack})
+		all = append(all, &probe{client: c, pace: probePace, step: step, slack: slack})
 		return all[len(all)-1]
 	}
 	plan := p.plan
@@ -98,8 +98,8 @@ func (p *patient) probes(ctx context.Context) (all []*probe) {
 		})
 		for i := range int32(plan.founders) {
 			to := target{t[0], i}
-			w := &writer{route: route{client: p.loyalClient(ctx, fmt.Sprint("writer ", to), p.ill), to: to}}
-			r := &reader{route: route{client: p.loyalClient(ctx, fmt.Sprint("reader ", to), p.ill), to: to}}
+			w := &writer{client: p.loyalClient(ctx, fmt.Sprint("writer ", to), p.ill), to: to}
+			r := &reader{client: p.loyalClient(ctx, fmt.Sprint("reader ", to), p.ill), to: to}
 			add(w.client, 0, w.step)
 			add(r.client, time.Second, r.step)
 		}
@@ -109,7 +109,7 @@ func (p *patient) probes(ctx context.Context) (all []*probe) {
 	}
 	if p.is(slowsDown) && !p.common() && !p.beside.restarts {
 		p.insist(ctx, func(ctx context.Context) error { return p.createSole(ctx, p.ill) })
-		w := &writer{route: route{client: p.loyalClient(ctx, "writer "+soleTopic, p.ill), to: target{soleTopic, 0}}}
+		w := &writer{client: p.loyalClient(ctx, "writer "+soleTopic, p.ill), to: target{soleTopic, 0}}
 		add(w.client, slowOutage(plan.crawl), w.step)
 	}
 	c := &committer{client: p.loyalClient(ctx, "committer", p.ill)}
@@ -246,7 +246,7 @@ type founder struct {
 }
 
 func (f *founder) step(ctx context.Context) (err error) {
-	w := &writer{route: route{client: f.client, to: target{fmt.Sprint(foundedPrefix, f.founded), 0}}}
+	w := &writer{client: f.client, to: target{fmt.Sprint(foundedPrefix, f.founded), 0}}
 	for range 10 { // its pace is too slow for retries
 		if err = existing(f.create(ctx, w.to.topic, 1)); err == nil {
 			err = w.step(ctx)

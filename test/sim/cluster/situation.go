@@ -121,7 +121,7 @@ func (c situation) newPlan(s seed) plan {
 
 // findController returns nil if ctx ends first.
 func (o operator) findController(ctx context.Context) *machine {
-	p := &patient{ordeal: ordeal{victim: theController}, switcher: &switcher{client: o.client}}
+	p := &patient{victim: theController, switcher: &switcher{client: o.client}}
 	o.insist(ctx, p.chooseVictim)
 	return p.ill
 }

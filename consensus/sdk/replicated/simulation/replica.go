@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
-	"github.com/quorate/quorate/consensus/sdk/snapshot"
 )
 
 const group consensus.GroupID = 1
@@ -111,7 +110,7 @@ func (r *replica) receive(p packet) {
 		w.checker.heard(r.id, p.from)
 		err = r.process.Receive(p.from, p.data)
 	case packetSnapshot:
-		in := &logstore.Received{Position: snapshot.Position{Index: p.mark.Index, Term: p.mark.Term}}
+		in := &logstore.Received{Index: p.mark.Index, Term: p.mark.Term}
 		if in.Meta, err = logstore.ParseMeta(*p.mark); err == nil && in.Index > r.store.delivered {
 			err = r.process.ReceiveSnapshot(p.number, in)
 		}

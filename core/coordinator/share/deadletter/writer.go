@@ -159,7 +159,7 @@ func (w *Writer) destination(ctx context.Context, name string, partition int32) 
 	case !takesLetters(img, name):
 		return to, &Obstacle{Cause: storage.LettersNotEnabled, Topic: name}
 	}
-	to = destination{Key: progress.Key{Topic: topic.ID, Partition: partition % int32(len(topic.Partitions))}, name: name, config: img.TopicConfig(name, broker)}
+	to = destination{Topic: topic.ID, Partition: partition % int32(len(topic.Partitions)), name: name, config: img.TopicConfig(name, broker)}
 	to.maxBytes = min(to.config.MaxMessageBytes(), w.cfg.MaxRequestBytes/4*3) // a call carries it in base64
 	if to.leader = w.cfg.Leader(to.Key); to.leader < 0 {
 		return to, &Obstacle{Cause: storage.LettersNoLeader, Topic: name}

@@ -200,7 +200,7 @@ func TestTransactionsAtTheCut(t *testing.T) {
 }
 
 func TestTopicsOfAPoint(t *testing.T) {
-	restoring := metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: ordersID, Source: metadata.RestoreSource, Settings: []string{"origin"}}}
+	restoring := metadata.MirrorTopicRecord{TopicID: ordersID, Source: metadata.RestoreSource, Settings: []string{"origin"}}
 	for _, tt := range []struct {
 		name              string
 		change            func(*fakeCluster)
@@ -210,7 +210,7 @@ func TestTopicsOfAPoint(t *testing.T) {
 		{"all but the internal ones", func(*fakeCluster) {}, 1, "", ""},
 		{"an excluded topic", func(c *fakeCluster) { c.opts.Exclude = mirrors.Patterns{regexp.MustCompile("orders")} }, 0, "orders", ""},
 		{"an unfinished restore", func(c *fakeCluster) {
-			c.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}}, restoring)
+			c.apply(metadata.MirrorRecord{Source: metadata.RestoreSource}, restoring)
 		}, 0, "", "its restore is not finished"},
 		{"deleted during the copy", func(c *fakeCluster) {
 			c.once("Fetch", func() { c.epoch++; c.apply(metadata.RemoveTopicRecord{ID: ordersID}) })

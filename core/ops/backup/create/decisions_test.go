@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -145,7 +144,7 @@ func TestReadOrder(t *testing.T) {
 		c.set("cleanup.policy", "compact")
 		moment := &cut{state: remote.State{Image: c.img}}
 		for _, name := range []string{"_schemas", "plain", "orders"} {
-			moment.partitions = append(moment.partitions, source.Partition{Key: source.Key{Topic: name}})
+			moment.partitions = append(moment.partitions, source.Partition{Topic: name})
 		}
 		if got := fmt.Sprint(moment.readOrder()); got != "[[orders-0] [plain-0] [_schemas-0]]" {
 			t.Errorf("got %s", got)
@@ -177,7 +176,7 @@ func TestPointHasNoProvisionalValues(t *testing.T) {
 func TestPointNotesClocksThatDisagree(t *testing.T) {
 	now := time.Now().UTC()
 	for lead, want := range map[time.Duration]time.Time{time.Second: {}, 365 * 24 * time.Hour: now} {
-		state := remote.State{Image: metadata.Empty(), Cluster: backups.Cluster{Time: now.Add(lead), Reached: now}}
+		state := remote.State{Image: metadata.Empty(), Time: now.Add(lead), Reached: now}
 		if got := newDraft(state, Options{}).point().Reached; !got.Equal(want) {
 			t.Errorf("with a clock %v ahead, got %v, want %v", lead, got, want)
 		}

@@ -169,7 +169,7 @@ func (p *partition) mayKeepDeletedKeys() bool {
 
 // discarded returns a partition whose next copy begins a new chain.
 func discarded(p location.Partition) location.Partition {
-	return location.Partition{Chain: location.Chain{Folder: p.Folder}}
+	return location.Partition{Folder: p.Folder}
 }
 
 func (p *partition) noteSettings(t *location.Topic) {

@@ -41,7 +41,7 @@ func (c *partitionCopy) align(ctx context.Context) error {
 	c.checkedLeader = c.goal.from
 	if isNew {
 		next = location.Partition{
-			Chain:   location.Chain{Folder: next.Folder, Start: start, End: start},
+			Folder: next.Folder, Start: start, End: start,
 			History: location.History{Birth: c.birth, Begun: time.Now(), CaughtUp: time.Now(), Witness: c.leaderLog.witness, Clean: c.leaderLog.reach(), Tracked: true},
 		}
 		c.current = true

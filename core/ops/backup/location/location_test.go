@@ -49,7 +49,7 @@ func newSample(t *testing.T, founding string) *sample {
 	var snapshot bytes.Buffer
 	must.NoError(t, metadata.Empty().WriteSnapshot(&snapshot))
 	topic := &Topic{Name: "a", ID: strings.Repeat("a", 32), Replicas: 1}
-	topic.Partitions = []Partition{{Chain: Chain{Folder: topic.Folder(0)}}}
+	topic.Partitions = []Partition{{Folder: topic.Folder(0)}}
 	s.point = &Point{Complete: true, Time: time.Now(), Cluster: "cluster", Founding: founding, Topics: []*Topic{topic}, Metadata: snapshot.Bytes()}
 	for range 2 {
 		s.extend(batchAt(s.chain().End))
@@ -185,11 +185,11 @@ func TestHostileBackups(t *testing.T) {
 			c.Head, c.Start, c.End = forged.Ref, 2, 4
 		},
 		"too many placeholders": func(s *sample) {
-			s.point.Topics[0].Partitions = slices.Repeat([]Partition{{Chain: Chain{Start: maxOffset, End: maxOffset}}}, 9)
+			s.point.Topics[0].Partitions = slices.Repeat([]Partition{{Start: maxOffset, End: maxOffset}}, 9)
 		},
 		"a catalog that leads outside": func(s *sample) {
 			c := s.chain()
-			forged := &tier.Trailer{Folder: c.Folder, Gaps: true, Chunks: []tier.Entry{{Ref: tier.Ref{Name: "../../../owner"}, End: 1}}}
+			forged := &tier.Trailer{Folder: c.Folder, Gaps: true, Chunks: []tier.Entry{{Name: "../../../owner", End: 1}}}
 			forged.Name, forged.Base, forged.End = "9"+c.Head.Name[1:], 1, 2
 			must.NoError(t, tier.Upload(t.Context(), s.store, forged, func(int64) ([]byte, error) { return nil, nil }))
 			c.Head = forged.Ref

@@ -231,7 +231,7 @@ func TestMachineIDIsStable(t *testing.T) {
 }
 
 func TestSummary(t *testing.T) {
-	partitions := []Partition{{Chain: Chain{Start: 2, End: 5}, Bytes: 10}}
+	partitions := []Partition{{Start: 2, End: 5, Bytes: 10}}
 	p := &Point{
 		Topics:  []*Topic{{Name: "a", Partitions: partitions}, {Name: "b", Partitions: partitions}},
 		Offsets: []Offset{{Group: "g", Topic: "a"}, {Group: "g", Topic: "b"}, {Group: "h", Topic: "b"}},

@@ -103,7 +103,7 @@ func TestSurveyKeepsLittleForEachChain(t *testing.T) {
 		topic := &Topic{}
 		for p := range partitions {
 			head := tier.Ref{Name: fmt.Sprintf("%020d-%016x-%026d.chunk", n, 1, p)}
-			topic.Partitions = append(topic.Partitions, Partition{Chain: Chain{Folder: topic.Folder(p), End: n + 1, Head: head}})
+			topic.Partitions = append(topic.Partitions, Partition{Folder: topic.Folder(p), End: n + 1, Head: head})
 		}
 		s.include(&Point{Topics: []*Topic{topic}}, &Summary{})
 	}

@@ -91,7 +91,7 @@ type survey struct {
 
 // newSurvey lists the points and the folders of chunks, and the strays.
 func (l *Location) newSurvey(ctx context.Context) (*survey, []Entry, error) {
-	s := &survey{at: l, newestWith: map[string]string{}, uses: map[string][]use{}, Report: Report{Points: []*Summary{}, Faults: []string{}, Strays: []string{}}}
+	s := &survey{at: l, newestWith: map[string]string{}, uses: map[string][]use{}, Points: []*Summary{}, Faults: []string{}, Strays: []string{}}
 	entries, err := l.Entries(ctx)
 	if err != nil || len(entries) == 0 {
 		return nil, nil, cmp.Or(err, ErrNoPoint)

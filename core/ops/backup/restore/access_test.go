@@ -143,9 +143,9 @@ func TestEveryGainIsNamed(t *testing.T) {
 		}
 		saved, then := cluster("saved")
 		here, now := cluster("here")
-		topic := &Topic{Topic: backups.Topic{Name: word("orders old").Draw(rt, "as")}, From: "orders", saved: &location.Topic{}}
+		topic := &Topic{Name: word("orders old").Draw(rt, "as"), From: "orders", saved: &location.Topic{}}
 		r := &run{
-			original: saved, point: &location.Point{Cluster: word("here there").Draw(rt, "cluster"), Policy: new(location.Policy(then))}, Result: Result{Topics: []*Topic{topic}},
+			original: saved, point: &location.Point{Cluster: word("here there").Draw(rt, "cluster"), Policy: new(location.Policy(then))}, Topics: []*Topic{topic},
 			state: remote.State{Image: here, Cluster: backups.Cluster{EnforcesACLs: true, Access: backups.Access{SuperUsers: now.SuperUsers, AllowIfNoACL: now.AllowIfNoACL, Principal: "User:admin"}}},
 		}
 		must.NoError(t, r.anticipate(r.planAccess(nil)))

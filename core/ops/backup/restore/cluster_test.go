@@ -295,7 +295,7 @@ func (c *fakeCluster) change(change backups.Change) error {
 	if len(change.Begin) > 0 && !restoring {
 		t := change.Begin[0]
 		how.Settings = []string{t.Origin}
-		c.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}})
+		c.apply(metadata.MirrorRecord{Source: metadata.RestoreSource})
 		c.apply(append(topicRecords(t.Name, ordersID), metadata.MirrorTopicRecord{MirrorTopic: how})...)
 		for name, value := range t.Settings {
 			c.apply(topicSetting(t.Name, name, value))

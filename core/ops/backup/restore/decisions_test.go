@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/backups"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -126,8 +125,8 @@ func TestFit(t *testing.T) {
 		"no object store":           {own: tiered, changes: []string{"not tiered"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			topic := &Topic{Topic: backups.Topic{Name: "orders"}, saved: &location.Topic{Replicas: 1 + tt.followers, Settings: settingsOf(tt.own), Inherited: settingsOf(tt.inherited)}}
-			topic.fit(remote.State{Image: imageOf(t, tt.cluster...), Cluster: backups.Cluster{Static: settingsOf(tt.static)}}, settingsOf(tt.given))
+			topic := &Topic{Name: "orders", saved: &location.Topic{Replicas: 1 + tt.followers, Settings: settingsOf(tt.own), Inherited: settingsOf(tt.inherited)}}
+			topic.fit(remote.State{Image: imageOf(t, tt.cluster...), Static: settingsOf(tt.static)}, settingsOf(tt.given))
 			if topic.Replicas != 1+tt.wantFollowers || !maps.Equal(topic.Settings, settingsOf(tt.want)) || !slices.EqualFunc(topic.Changes, tt.changes, strings.Contains) {
 				t.Errorf("got %d replicas, %v and %q", topic.Replicas, topic.Settings, topic.Changes)
 			}
@@ -152,7 +151,7 @@ func TestCheckExpiry(t *testing.T) {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			r := &run{state: remote.State{Image: c.img}, opts: Options{AcceptExpiry: tt.accept}}
 			parts := []*partition{{size: 50, oldest: writtenAt(9).UnixMilli()}, {size: 9, oldest: writtenAt(0).UnixMilli()}, {oldest: math.MaxInt64}}
-			r.Topics = []*Topic{{Topic: backups.Topic{Name: "orders", Settings: settingsOf(tt.settings)}, parts: parts}}
+			r.Topics = []*Topic{{Name: "orders", Settings: settingsOf(tt.settings), parts: parts}}
 			wantError(t, r.checkExpiry(), tt.fail)
 		})
 	}
@@ -172,9 +171,9 @@ func TestOffsetsToCommit(t *testing.T) {
 		"another topic":    {[]location.Offset{{Group: "a", Topic: "other"}}, "[]"},
 		"a large group":    {slices.Repeat([]location.Offset{at("a", 11)}, offsetsPerCall+1), "[a:11x200 a:11x1]"},
 	} {
-		topic := &Topic{Topic: backups.Topic{Name: "orders"}, From: "orders", created: &metadata.Topic{}}
+		topic := &Topic{Name: "orders", From: "orders", created: &metadata.Topic{}}
 		topic.parts = []*partition{{topic: topic, saved: location.Partition{Chain: location.Chain{Start: 10, End: 20}}, end: 20}}
-		r := &run{point: &location.Point{Offsets: tt.saved}, Result: Result{Topics: []*Topic{topic}}}
+		r := &run{point: &location.Point{Offsets: tt.saved}, Topics: []*Topic{topic}}
 		var got []string
 		for _, g := range r.offsetsToCommit() {
 			got = append(got, fmt.Sprintf("%s:%dx%d", g.Name, g.Offsets[0].Offset, len(g.Offsets)))

@@ -111,7 +111,7 @@ func gainsOf(before, after guard) (all []gain) {
 	for _, principal := range slices.Sorted(maps.Keys(hosts)) {
 		var anywhere []acl.Operation
 		for _, host := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(hosts[principal], hosts[acl.Everyone])))) { // the wildcard is first
-			g := gain{Client: acl.Client{Principal: principal, Host: host}, outsider: true}
+			g := gain{Principal: principal, Host: host, outsider: true}
 			for _, o := range topicOperations {
 				if before.permits(g.Client, o) {
 					g.outsider = false

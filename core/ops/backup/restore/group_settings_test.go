@@ -30,7 +30,7 @@ func TestAGroupArrivesWithItsSettings(t *testing.T) {
 	orders, originalID, otherID := Options{Topics: []string{"orders"}}, metadata.UUID{7}, metadata.UUID{8}
 	original, foreign := topicRecords("dlq.jobs", originalID), topicRecords("dlq.jobs", otherID)
 	restored := slices.Concat(foreign, records{
-		metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}},
+		metadata.MirrorRecord{Source: metadata.RestoreSource},
 		metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(otherID, Options{}.origin("P", &location.Topic{ID: fmt.Sprintf("%x", originalID[:])}))},
 	})
 	for name, tt := range map[string]struct {

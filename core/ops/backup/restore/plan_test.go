@@ -162,11 +162,11 @@ func TestRoomOfEachBroker(t *testing.T) {
 					c.spaces[int32(i+1)] = storage.Space{Dir: "/data", Free: room * mib}
 				}
 			}
-			topic := &Topic{Topic: backups.Topic{Name: "orders", Replicas: tt.replicas}}
+			topic := &Topic{Name: "orders", Replicas: tt.replicas}
 			for n, size := range tt.sizes {
 				topic.parts = append(topic.parts, &partition{topic: topic, number: int32(n), end: size, local: size * mib})
 			}
-			r := &run{cluster: c.remote(), state: remote.State{Image: c.img}, Result: Result{Topics: []*Topic{topic}}}
+			r := &run{cluster: c.remote(), state: remote.State{Image: c.img}, Topics: []*Topic{topic}}
 			err := r.checkRoom(t.Context())
 			if wantError(t, err, tt.fail); err == nil && fmt.Sprint(topic.Assignment) != tt.want {
 				t.Errorf("assigned %v, want %s", topic.Assignment, tt.want)
@@ -261,7 +261,7 @@ func TestARestoredTopicContinuesItsOriginal(t *testing.T) {
 			for i, source := range tt.sources {
 				p, id := c.newPoint(""), metadata.UUID{15: byte(i + 2)}
 				p.Topics[0] = c.savedTopic("orders", i+2, "ab")
-				p.Metadata = snapshotOf(t, imageOf(t, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}},
+				p.Metadata = snapshotOf(t, imageOf(t, metadata.MirrorRecord{Source: metadata.RestoreSource},
 					metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(id, Options{}.origin("P", &location.Topic{ID: fmt.Sprintf("%032x", source)}))}))
 				c.save(p)
 			}

@@ -83,7 +83,7 @@ type run struct {
 // Run restores topics from a backup. Before it changes anything, it checks the names, the settings, the permissions, the disk
 // space and the groups against the cluster as it will be, and that all chunks exist.
 func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (Result, error) {
-	r := &run{cluster: cluster, at: at, opts: opts, Result: Result{DryRun: opts.DryRun}}
+	r := &run{cluster: cluster, at: at, opts: opts, DryRun: opts.DryRun}
 	rules, err := r.plan(ctx)
 	if opts.Planned != nil {
 		opts.Planned(r.Result)

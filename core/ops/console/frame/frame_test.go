@@ -31,7 +31,7 @@ func (anyPassword) Confidential(*http.Request) bool { return true }
 func (anyPassword) Ways(*http.Request) admin.Ways   { return admin.Ways{Password: true} }
 
 func (anyPassword) LogIn(_ http.ResponseWriter, _ *http.Request, user, _ string) (admin.Login, error) {
-	return admin.Login{Identity: auth.Identity{User: user}, Proof: admin.Password, Fingerprint: auth.Fingerprint{User: user}}, nil
+	return admin.Login{User: user, Proof: admin.Password, Fingerprint: auth.Fingerprint{User: user}}, nil
 }
 
 func (anyPassword) Identify(http.ResponseWriter, *http.Request) (admin.Login, error) {

@@ -149,7 +149,7 @@ func partitionTable(r *frame.Request, topics []history.TopicLag, members []membe
 		m.Assigned.Each(func(topic string, partition int32) {
 			i, ok := index[view.PartitionID{Topic: topic, Partition: partition}]
 			if !ok {
-				i, rows = len(rows), append(rows, partitionRow{PartitionLag: history.PartitionLag{Topic: topic, Partition: partition, Committed: -1, End: -1}})
+				i, rows = len(rows), append(rows, partitionRow{Topic: topic, Partition: partition, Committed: -1, End: -1})
 			}
 			rows[i].Client = m.ClientID
 			rows[i].Holders++

@@ -44,7 +44,7 @@ func TestFullDisks(t *testing.T) {
 	if v.Tone != "ok" {
 		t.Errorf("with enough space: %+v", v)
 	}
-	v.warnOfDisks([]broker{{Broker: view.Broker{ID: 2}, Disk: view.Disk{Total: 100, Free: 5}}})
+	v.warnOfDisks([]broker{{ID: 2, Disk: view.Disk{Total: 100, Free: 5}}})
 	if v.Tone != "warn" || v.Findings[0].Problems[0] != "broker 2 has 5 B free" {
 		t.Errorf("with a full disk: %+v", v)
 	}

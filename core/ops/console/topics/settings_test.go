@@ -3,8 +3,6 @@ package topics
 import (
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 func TestSettingsAsPasted(t *testing.T) {
@@ -41,7 +39,7 @@ func TestChangesThatLoseRecords(t *testing.T) {
 		{"unclean.leader.election.enable", "false", "true", true},
 		{"segment.ms", "2000", "1000", false},
 	} {
-		if loss := (setting{Setting: settings.Setting{Name: tc.name}, Value: tc.from}).loss(tc.to); (loss != "") != tc.loses {
+		if loss := (setting{Name: tc.name, Value: tc.from}).loss(tc.to); (loss != "") != tc.loses {
 			t.Errorf("%s from %s to %s loses %q", tc.name, tc.from, tc.to, loss)
 		}
 	}

@@ -79,7 +79,7 @@ func (c *Copier) Run(ctx context.Context) {
 		c.meters.Store(name, own)
 		defer c.meters.Delete(name)
 		defer c.copied.DeleteLabelValues(name)
-		l := &link{reach: reach{cfg: &c.cfg, name: name, log: c.log.With("source", name)}, meters: own, fetchers: map[int32]*fetcher{}}
+		l := &link{cfg: &c.cfg, name: name, log: c.log.With("source", name), meters: own, fetchers: map[int32]*fetcher{}}
 		l.run(ctx)
 	})
 }

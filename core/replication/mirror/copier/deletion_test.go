@@ -200,9 +200,9 @@ func TestRecordsWaitForCompactionSettings(t *testing.T) {
 	must.NoError(t, d.ReplayAll([]metadata.Record{
 		metadata.ClusterRecord{ID: "here"},
 		metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel},
-		metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}},
+		metadata.MirrorRecord{Source: "old"},
 		metadata.TopicRecord{Name: "pay", ID: id},
-		metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: id, Source: "old", Settings: []string{"cleanup.policy=compact"}}},
+		metadata.MirrorTopicRecord{TopicID: id, Source: "old", Settings: []string{"cleanup.policy=compact"}},
 	}))
 	cfg := &Config{Images: fixedImage{img: d.Snapshot()}}
 	for name, tt := range map[string]struct {
@@ -217,7 +217,7 @@ func TestRecordsWaitForCompactionSettings(t *testing.T) {
 		"no records":          {"delete", &source.Fetched{HighWatermark: 13}, 12, false},
 		"not in the answer":   {"delete", nil, 12, false},
 	} {
-		p := &partition{task: task{to: ID{Topic: id}, compacts: true}, confirmed: 12}
+		p := &partition{to: ID{Topic: id}, compacts: true, confirmed: 12}
 		f := &fetcher{reach: &reach{cfg: cfg, client: source.NewClient(&fakeSource{policy: tt.policy})}}
 		held := f.confirmSettings(t.Context(), []*partition{p}, map[source.Key]*source.Fetched{{}: tt.fetched})
 		if (held[p] != nil) != tt.held || p.confirmed != tt.confirmed {

@@ -38,7 +38,7 @@ func (s *script) Request(_ context.Context, _ int32, req kmsg.Request) (kmsg.Res
 
 func answering(responses ...kmsg.Response) *Client { return NewClient(&script{responses: responses}) }
 
-var orders = Partition{Key: Key{Topic: "orders"}, TopicID: metadata.UUID{1}}
+var orders = Partition{Topic: "orders", TopicID: metadata.UUID{1}}
 
 // wantResult checks that err contains fail. If fail is empty, err must be nil, and got must print as want.
 func wantResult(t *testing.T, name string, got any, err error, want, fail string) {

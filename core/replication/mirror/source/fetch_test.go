@@ -19,7 +19,7 @@ func (i idleKeys) Has(k Key) bool { return slices.Contains(i, k) }
 func TestSessionRequests(t *testing.T) {
 	type responses = []kmsg.Response
 	want := func(number int32, offset int64) Want {
-		return Want{Partition: Partition{Key: Key{"orders", number}, TopicID: orders.TopicID}, Offset: offset}
+		return Want{Key: Key{"orders", number}, TopicID: orders.TopicID, Offset: offset}
 	}
 	all := []Want{want(0, 0), want(1, 0), want(2, 0)}
 	accepted, dropped := &kmsg.FetchResponse{SessionID: 9}, &kmsg.FetchResponse{ErrorCode: kerr.FetchSessionIDNotFound.Code}
@@ -80,7 +80,7 @@ func TestRead(t *testing.T) {
 
 func TestTopicWithoutAnIDIsFetchedByName(t *testing.T) {
 	conn := &script{responses: []kmsg.Response{&kmsg.FetchResponse{}}}
-	_, err := NewClient(conn).Session(0).Fetch(t.Context(), []Want{{Partition: Partition{Key: orders.Key}}}, nil, 0, 1)
+	_, err := NewClient(conn).Session(0).Fetch(t.Context(), []Want{{Key: orders.Key}}, nil, 0, 1)
 	must.NoError(t, err)
 	if got := conn.requests[0].MaxVersion(); got != 12 {
 		t.Errorf("the request allows version %d", got)

@@ -35,7 +35,7 @@ func (t *Tracker) Propose(d Decision, v *View) (pending bool) {
 		t.change = nil
 	}
 	if t.change == nil && d.ISR != nil {
-		t.change = &change{Proposal: Proposal{ISR: d.ISR, PartitionEpoch: v.PartitionEpoch}}
+		t.change = &change{ISR: d.ISR, PartitionEpoch: v.PartitionEpoch}
 	}
 	return t.change != nil && !t.change.refused
 }

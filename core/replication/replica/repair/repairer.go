@@ -196,7 +196,7 @@ func (r *Repairer) Lost(id ID, cause *log.CorruptError) (log.Damage, bool) {
 
 func (s *shared) describe(own Replica, d log.Damage) storage.Damage {
 	return storage.Damage{
-		PartitionRange: storage.PartitionRange{Topic: own.Topic, Partition: own.ID.Partition, First: d.From, Last: d.To - 1},
-		Broker:         s.cfg.BrokerID, File: filepath.Base(d.File), Position: d.Position, Reason: d.Reason, State: storage.Repairing,
+		Topic: own.Topic, Partition: own.ID.Partition, First: d.From, Last: d.To - 1,
+		Broker: s.cfg.BrokerID, File: filepath.Base(d.File), Position: d.Position, Reason: d.Reason, State: storage.Repairing,
 	}
 }

@@ -34,7 +34,7 @@ func TestRestoreOnEmptyDisksKeepsTransactionsWhole(t *testing.T) {
 		run(t, name, func(r *rig) {
 			other := metadata.TierKey{Topic: testKey.Topic, Partition: 1}
 			r.commit(metadata.PartitionRecord{TopicID: other.Topic, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
-				metadata.TierRecord{TierKey: other, Tier: metadata.Tier{Era: firstEra, Version: 1}})
+				metadata.TierRecord{TierKey: other, Era: firstEra, Version: 1})
 			r.putBatches(other, timedBatches(tt.second))
 			for _, b := range timedBatches(first) {
 				_, err := r.log.AppendAsLeader(0, b, log.AppendOptions{})

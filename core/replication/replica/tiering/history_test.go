@@ -18,7 +18,7 @@ func (r *rig) historyOf(chunks string, start, end, deleted int64) *history {
 	must.NoError(r.t, err)
 	h := &history{turn: r.task.begin(r.t.Context()), local: local, deleted: deleted}
 	for i, c := range chunks {
-		l := line{Entry: tier.Entry{Base: int64(2 * i), End: int64(2*i + 2), Bytes: 100}}
+		l := line{Base: int64(2 * i), End: int64(2*i + 2), Bytes: 100}
 		if c == '!' {
 			l.lost = bucket.ErrNotFound
 		}

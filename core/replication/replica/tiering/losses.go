@@ -113,8 +113,10 @@ func (t *Task) damage(r Replica) (all []storage.Damage) {
 	_, _, order := t.losses.pending()
 	found, _ := t.losses.of(r.Pointer)
 	for _, x := range found {
-		d := storage.Damage{Broker: t.ID, Reason: x.cause.Error(), State: storage.NoCopy}
-		d.PartitionRange = storage.PartitionRange{Topic: r.Topic, Partition: t.key.Partition, First: x.from, Last: x.end - 1}
+		d := storage.Damage{
+			Broker: t.ID, Reason: x.cause.Error(), State: storage.NoCopy,
+			PartitionRange: storage.PartitionRange{Topic: r.Topic, Partition: t.key.Partition, First: x.from, Last: x.end - 1},
+		}
 		if order != nil {
 			d.State = storage.Repairing
 		} else if x.obstacle != nil {

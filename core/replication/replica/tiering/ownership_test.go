@@ -284,7 +284,7 @@ func TestWhichNeighboursAreRunning(t *testing.T) {
 
 // Some stores have timestamps in whole seconds, so a tie is likely.
 func TestChunkAsOldAsACopyIsShared(t *testing.T) {
-	may := rights{neighbours: neighbours{sharedUntil: 10}}
+	may := rights{sharedUntil: 10}
 	for written, want := range map[int64]bool{9: true, 10: true, 11: false} {
 		if got := may.isShared(listed{object: bucket.Object{Modified: time.Unix(0, written)}}); got != want {
 			t.Errorf("written at %d: got %t, want %t", written, got, want)
@@ -362,7 +362,7 @@ func TestEveryFolderIsSearchedForSignsOfACopy(t *testing.T) {
 	run(t, "two partitions without any", func(r *rig) {
 		r.upload("..")
 		r.commit(metadata.PartitionRecord{TopicID: testKey.Topic, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
-			metadata.TierRecord{TierKey: metadata.TierKey{Topic: testKey.Topic, Partition: 1}, Tier: *r.pointer()})
+			metadata.TierRecord{Topic: testKey.Topic, Partition: 1, Tier: *r.pointer()})
 		must.NoError(r.t, r.store.Put(r.t.Context(), tier.Folder(testKey.Topic, 1)+r.pointer().Chunk.Name, strings.NewReader("x")))
 		r.store.lists.Store(0)
 		if copied, err := r.service.shared.ownership.looksCopied(r.t.Context()); copied || err != nil || r.store.lists.Load() != 2 {

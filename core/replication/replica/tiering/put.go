@@ -23,7 +23,7 @@ func (t *turn) newName(end, version int64) (tier.Name, error) {
 
 // newTrailer returns the trailer of a chunk that lists no others.
 func (p *partition) newTrailer(name tier.Name, base, birth int64) *tier.Trailer {
-	entry := tier.Entry{Ref: tier.Ref{Name: name.String()}, Base: base, End: name.End, Newest: p.Clock.Now().UnixMilli()}
+	entry := tier.Entry{Name: name.String(), Base: base, End: name.End, Newest: p.Clock.Now().UnixMilli()}
 	return &tier.Trailer{Entry: entry, Folder: p.folder, Birth: birth, Start: base}
 }
 

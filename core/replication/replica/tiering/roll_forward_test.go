@@ -128,7 +128,7 @@ func TestWhichChunksARestoreMayAdopt(t *testing.T) {
 			r.waits = tt.withheld
 			v := &inventory{turn: r.task.begin(r.t.Context())}
 			v.pointer = metadata.Tier{Era: 7, Version: 5, End: 2}
-			if got := v.mayAdopt(listed{Name: tier.Name{Era: tt.era, Version: tt.version, End: tt.end}}); got != tt.want {
+			if got := v.mayAdopt(listed{Era: tt.era, Version: tt.version, End: tt.end}); got != tt.want {
 				r.t.Errorf("got %t, want %t", got, tt.want)
 			}
 		})
@@ -167,7 +167,7 @@ func TestAbsentChunksMayBeMissingOrDeleted(t *testing.T) {
 		"no trace of the era": {tier.Name{Era: 9, End: 3}, 9, true},
 	} {
 		v := &inventory{turn: &turn{pointer: metadata.Tier{Era: 7, End: 2}}, chunks: []listed{{Name: tt.chunk}}}
-		v.marks = []listedMark{{ownershipMark: ownershipMark{era: tt.markEra}}}
+		v.marks = []listedMark{{era: tt.markEra}}
 		if got := v.mayLackChunks(); got != tt.missing {
 			t.Errorf("%s: got %t, want %t", name, got, tt.missing)
 		}

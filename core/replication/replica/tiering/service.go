@@ -109,7 +109,7 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 
 // Add returns the task of a replica. It does nothing until Task.Changed is called.
 func (s *Service) Add(key metadata.TierKey, owner Owner, log *slog.Logger) *Task {
-	t := &Task{partition: partition{shared: s.shared, key: key, folder: tier.Folder(key.Topic, key.Partition), owner: owner, logger: log}}
+	t := &Task{shared: s.shared, key: key, folder: tier.Folder(key.Topic, key.Partition), owner: owner, logger: log}
 	t.leader.partition, t.keeper.partition, t.trimmer.partition = &t.partition, &t.partition, &t.partition
 	t.leader.trimmer, t.trimmer.job = &t.trimmer, job{lane: s.trims, step: t.trimmer.step}
 	t.losses = &losses{wake: func() { t.remote.within(0) }}
