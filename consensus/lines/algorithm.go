@@ -169,8 +169,7 @@ func (a *algorithm) step() {
 		a.refuse(line, err)
 	}
 	if answer.Error != nil {
-		detail := strings.TrimSpace(*answer.Error)
-		panic(&replicated.Failure{Problem: a.child.name + " reports an error", Detail: detail[max(len(detail)-maxErrorBytes, 0):]})
+		panic(&replicated.Failure{Problem: a.child.name + " reports an error", Detail: endOfError(*answer.Error)})
 	}
 	for i, actions := range answer.Do {
 		outdated := false
@@ -184,8 +183,12 @@ func (a *algorithm) step() {
 	a.pending = a.pending[len(answer.Do):]
 }
 
-// maxErrorBytes is how much of an error's end is kept.
-const maxErrorBytes = 8 << 10
+// endOfError shortens a program's error. It keeps the end, where a traceback names the exception.
+func endOfError(text string) string {
+	const maxBytes = 8 << 10
+	text = strings.TrimSpace(text)
+	return text[max(len(text)-maxBytes, 0):]
+}
 
 // extended returns the index before entries if they would, at the end of the log, change nothing of the state but
 // last. The program can then continue with the next event, which saves followers a round trip for each message.

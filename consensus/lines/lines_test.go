@@ -89,6 +89,8 @@ func TestProgramThatCannotStartIsExplained(t *testing.T) {
 	wantError(t, err, "chmod")
 	_, err = Start(t.Context(), Config{Path: "/bin/sh", Args: []string{"-c", "echo SyntaxError: oops >&2; exit 3"}, Stderr: io.Discard})
 	wantError(t, err, "sh has ended (exit status 3) after printing: SyntaxError: oops")
+	_, err = Start(t.Context(), shell(`"error":"line 3\nNameError"`, ":"))
+	wantError(t, err, "sh reports an error at hello:\nline 3\nNameError")
 }
 
 func simulate(t *testing.T, p *Program) error {

@@ -106,15 +106,27 @@ func greet(ctx context.Context, cfg Config) (*child, hello, error) {
 	}
 	line, err := c.call(ctx, &helloRequest{header{Request: "hello"}, []int{Format}}, cmp.Or(cfg.Patience, helloPatience))
 	if err == nil {
-		if err = h.read(line); err != nil {
-			err = c.mistake("hello", line, err)
-		}
+		err = h.accept(c, line)
 	}
 	if err != nil {
 		c.close()
 		return nil, h, err
 	}
 	return c, h, nil
+}
+
+// accept reads the answer of c, which may be an error of the program's own.
+func (h *hello) accept(c *child, line []byte) error {
+	var failed struct {
+		Error string `json:"error"`
+	}
+	if json.Unmarshal(line, &failed) == nil && failed.Error != "" {
+		return fmt.Errorf("%s reports an error at hello:\n%s", c.name, endOfError(failed.Error))
+	}
+	if err := h.read(line); err != nil {
+		return c.mistake("hello", line, err)
+	}
+	return nil
 }
 
 func (h *hello) read(line []byte) error {
