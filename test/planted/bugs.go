@@ -52,7 +52,7 @@ var Bugs = []Bug{
 		"a.canvass(nominate)\n", "a.canvass(nominate)\nif a.supporters != nil {\nmaps.Copy(a.supporters, pledges)\na.supportedBy(a.ID)\n}\n",
 	}},
 	{"old-vote-counts", "T2", []string{oldTerm, "if m.Term < a.Term() && m.Kind != vote {"}},
-	{"half-is-a-quorum", "T2", []string{elected, "(2*len(a.supporters) >= len(a.Members.Voters()))"}},
+	{"half-is-a-quorum", "T2 D3", []string{elected, "(2*len(a.supporters) >= len(a.Members.Voters()))"}},
 	{"successor-skips-election", "T2", []string{"			a.nominate()\n		}\n	case replicate", "a.enter(a.Term()+1, a.ID)\na.Lead()\na.followers = map[uint64]*follower{}\n}\ncase replicate"}},
 
 	// Replication.
