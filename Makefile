@@ -188,7 +188,7 @@ lint-store: lint-tool build
 lint-tool:
 	$(GO) build -buildvcs=false -modfile=tools/go.mod -o bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
-## lint-web: type-check and lint the console's JavaScript; needs npm
+## lint-web: type-check and lint the JavaScript of the console and the examples; needs npm
 lint-web:
 	tools/web/lint.sh
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Type-checks and lints the console's JavaScript, and compares the committed uPlot with its package. The console needs
-# no build; these tools are installed below bin/ on first use.
+# Type-checks and lints the JavaScript of the console and of the example Raft, and compares the committed uPlot with its
+# package. Neither needs a build; these tools are installed below bin/ on first use.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -20,6 +20,8 @@ for dir in core/ops/console/*/static; do
 done
 $modules/.bin/tsc --project tools/web
 $modules/.bin/oxlint --deny-warnings --config tools/web/oxlint.json core/ops/console/*/static/*.js
+$modules/.bin/tsc --project tools/web/tsconfig.node.json
+$modules/.bin/oxlint --deny-warnings --config tools/web/oxlint.json plugins/examples/lines/*.mjs
 for file in LICENSE dist/uPlot.iife.min.js dist/uPlot.min.css; do
   cmp $modules/uplot/$file core/ops/console/frame/static/uplot/"$(basename $file)"
 done
