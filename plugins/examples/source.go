@@ -3,11 +3,11 @@ package examples
 
 import "embed"
 
-// Source contains the library, python, replicated, rust and store directories, without consensus.proto. The files
+// Source contains the library, lines, replicated, rust and store directories, without consensus.proto. The files
 // are listed explicitly so that build output is never embedded.
 //
 //go:embed library/*.go library/library.mod library/library.sum library/internal/glue/*.go
-//go:embed python/.gitignore python/requirements.txt python/run.sh python/pysolo/*.py
+//go:embed lines/*.py
 //go:embed replicated/*.go
 //go:embed rust/.gitignore rust/*.toml rust/Cargo.lock rust/DESIGN.md rust/src
 //go:embed rust/sdk/Cargo.toml rust/sdk/build.rs rust/sdk/src

@@ -24,13 +24,14 @@ const repository = "../.."
 
 // followedPages names, for each page, the test that reads its commands from the page and runs them.
 var followedPages = map[string]string{
-	"docs/operations/offline-restore.md": "test/cli/backup_test.go",
-	"docs/operations/containers.md":      "test/container/manual_test.go",
-	"docs/operations/lost-backend.md":    "test/cluster/lost_backend_page_test.go",
-	"docs/operations/stopped-log.md":     "test/cluster/stopped_log_test.go",
-	"docs/operations/two-sites.md":       "test/cluster/two_sites_test.go",
-	"docs/plugins/tutorial.md":           "test/thirdparty/tutorial_test.go",
-	"docs/security.md":                   "test/security/manual_test.go",
+	"docs/operations/offline-restore.md":  "test/cli/backup_test.go",
+	"docs/operations/containers.md":       "test/container/manual_test.go",
+	"docs/operations/lost-backend.md":     "test/cluster/lost_backend_page_test.go",
+	"docs/operations/stopped-log.md":      "test/cluster/stopped_log_test.go",
+	"docs/operations/two-sites.md":        "test/cluster/two_sites_test.go",
+	"docs/plugins/tutorial.md":            "test/thirdparty/tutorial_test.go",
+	"docs/plugins/tutorial-postgresql.md": "test/thirdparty/tutorial_test.go",
+	"docs/security.md":                    "test/security/manual_test.go",
 }
 
 // comparedPages lists the pages whose output is compared by their test in followedPages, or by the one in the comment.
@@ -42,6 +43,7 @@ var comparedPages = []string{
 	"docs/operations/two-sites.md",
 	"docs/plugins/simulation.md", // test/planted/planted_test.go
 	"docs/plugins/tutorial.md",
+	"docs/plugins/tutorial-postgresql.md",
 }
 
 // exceptions gives the reason for each example that no test runs.
@@ -93,7 +95,7 @@ func TestExamples(t *testing.T) {
 // have the scripts that only repeat, at full length and with random seeds, what the checks run once or with --quick.
 //
 //test:dist /(bench|demo)
-//test:dist /(go|python|replicated)
+//test:dist /(go|replicated)
 //test:dist /library
 //test:dist /existing
 //test:stress /rust

@@ -56,11 +56,11 @@ var stages = []stage{
 	{name: "container", together: checks, needs: []string{"containers"}, lock: "packages"},
 	{name: "crash", mounts: true},
 	{name: "network", load: heavy, needs: []string{"firewall", "java", "python"}},
-	{name: "planted", together: everyday, load: background},
+	{name: "planted", together: everyday, load: background, needs: []string{"python"}},
 	{name: "security", together: everyday, needs: clients, lock: "clients"},
 	{name: "service", together: checks, needs: []string{"service"}, lock: "packages"},
 	{name: "sim", together: everyday, load: background},
-	{name: "thirdparty", together: everyday, needs: []string{"python", "postgresql"}, lock: "plugins"},
+	{name: "thirdparty", together: everyday, needs: []string{"python", "npm", "postgresql"}, lock: "plugins"},
 	{name: "tiering", needs: []string{"seaweedfs", "kcat", "java"}},
 	{name: "upgrade", together: everyday, needs: []string{"qemu"}},
 
@@ -80,7 +80,7 @@ var stages = []stage{
 	{name: "lint", tier: gate, part: "store", load: background, command: "make -o build lint-store"},
 	{
 		name: "lint", tier: gate, part: "web", load: background, needs: []string{"npm"}, command: "make lint-web",
-		inputs: []string{"core/ops/console/*/static/*", "tools/web"},
+		inputs: []string{"core/ops/console/*/static/*", "plugins/examples/lines/*.mjs", "tools/web"},
 	},
 	{
 		name: "lint", tier: gate, part: "rust", load: background, command: "make lint-rust",

@@ -42,7 +42,8 @@ nav:
           - Run a plugin: plugins/running.md
       - Write a plugin:
           - Start here: plugins/README.md
-          - "Tutorial: a backend on PostgreSQL": plugins/tutorial.md
+          - "Tutorial: break Raft, and mend it": plugins/tutorial.md
+          - "Tutorial: a backend on PostgreSQL": plugins/tutorial-postgresql.md
           - Any language, in lines of JSON: plugins/lines.md
           - Use an external store: plugins/stores.md
           - Wrap a library: plugins/libraries.md
@@ -55,7 +56,6 @@ nav:
           - Examples:
               - Rust: source/plugins/examples/rust/README.md
               - Omni-Paxos: source/plugins/examples/omnipaxos/README.md
-              - Python: source/plugins/examples/python/README.md
       - Compare backends:
           - Run a comparison: compare.md
           - Results: backends.md

@@ -23,6 +23,7 @@ import (
 // project is a plugin that is about to be written. Templates use the exported fields.
 type project struct {
 	Name       string // my-raft
+	Executable string // the file that a broker runs
 	dir        string
 	language   string
 	replicated bool
@@ -30,10 +31,9 @@ type project struct {
 	store      bool
 
 	// Go only.
-	Package    string // myraft; empty for a replicated backend, which is one main package
-	Executable string
-	Module     string // example.org/my-raft
-	Source     string // the directory of Quorate's repository; empty if the project carries the SDK
+	Package string // myraft; empty for a replicated backend, which is one main package
+	Module  string // example.org/my-raft
+	Source  string // the directory of Quorate's repository; empty if the project carries the SDK
 
 	files    files
 	requires []*modfile.Require // Go modules besides those of the SDK
@@ -48,7 +48,7 @@ type language struct {
 
 var languages = map[string]language{
 	"go":     {(*project).planGo, carried{folder: goFolder, sources: goSDK, afterUpdate: []string{"go mod tidy", "go test ./..."}}},
-	"python": {(*project).planPython, carried{folder: "proto", sources: pythonSDK, afterUpdate: []string{"./run.sh"}}},
+	"python": {(*project).planPython, carried{folder: pythonFolder, sources: noSDK}},
 	"rust":   {(*project).planRust, carried{folder: "sdk", sources: rustSDK, afterUpdate: []string{"cargo build --release"}}},
 }
 
@@ -64,11 +64,14 @@ func newScaffold() *cobra.Command {
   go --library     a replicated backend on the library Dragonboat, and glue that fits other libraries
   go --store       a backend that keeps its logs in PostgreSQL, and needs no consensus algorithm
   rust             a replicated backend on tikv's raft-rs, and a crate with everything but the algorithm
-  python           a single node with a log on one disk
+  python           a replicated backend: Raft in one file, which speaks lines of JSON
+  python --store   a store's driver in one file, on SQLite
 
 The project carries a copy of what it needs from Quorate, so it builds in any directory and on
 any machine. "quorate plugin update-sdk" refreshes that copy.`,
-		Example: `  quorate plugin new my-raft --replicated
+		Example: `  quorate plugin new my-raft --language python
+  quorate plugin new my-store --language python --store
+  quorate plugin new my-raft --replicated
   quorate plugin new my-raft --library
   quorate plugin new my-store --store
   quorate plugin new my-raft
@@ -78,9 +81,9 @@ any machine. "quorate plugin update-sdk" refreshes that copy.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&p.language, "language", "go", "go, rust or python")
-	f.BoolVar(&p.replicated, "replicated", false, "start from a backend for several nodes; in Rust that is always so, and Python has none")
+	f.BoolVar(&p.replicated, "replicated", false, "start from a backend for several nodes; in Rust and Python that is always so")
 	f.BoolVar(&p.library, "library", false, "Go only: start from a backend that wraps a consensus library, Dragonboat")
-	f.BoolVar(&p.store, "store", false, "Go only: start from a backend on an external store, PostgreSQL")
+	f.BoolVar(&p.store, "store", false, "start from a backend on an external store: PostgreSQL in Go, or SQLite in Python")
 	f.StringVar(&p.dir, "dir", "", "the `directory` to create (default ./NAME)")
 	f.StringVar(&p.Module, "module", "", "Go only: the module's `path` (default example.org/NAME)")
 	f.StringVar(&p.Source, "source", "", "Go only: build against the checkout of Quorate in this `directory`, instead of a copy of the SDK")
@@ -129,14 +132,11 @@ func (p *project) validate() error {
 	if p.library && p.replicated {
 		return cli.Usagef("--library and --replicated are different projects: use --library to wrap a library, or --replicated to write an algorithm")
 	}
-	if p.store && p.language != "go" {
-		return cli.Usagef("--store applies only to Go, not to %s", p.language)
+	if p.store && p.language == "rust" {
+		return cli.Usagef("--store applies only to Go and Python, not to %s", p.language)
 	}
 	if p.store && (p.library || p.replicated) {
 		return cli.Usagef("--store is a project of its own, in which the database replicates: leave out --library and --replicated")
-	}
-	if p.replicated && p.language == "python" {
-		return cli.Usagef("Python has no SDK with a peer transport, so its project is a single node; for a replicated one, use --language go or rust")
 	}
 	if !pluginName.MatchString(p.Name) || len(p.Name) > 40 {
 		return cli.Usagef("%q is not a valid plugin name: use lower-case letters, digits and hyphens, starting with a letter", p.Name)

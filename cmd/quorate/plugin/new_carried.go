@@ -18,7 +18,7 @@ const (
 type carried struct {
 	folder      string
 	sources     func() (files, error)
-	afterUpdate []string // the commands that rebuild the project
+	afterUpdate []string // the commands that rebuild the project, if it has a build
 }
 
 // files returns the folder's content: the sources, the pages for plugin authors, the license, and a record of itself.

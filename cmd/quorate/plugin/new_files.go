@@ -3,7 +3,6 @@ package plugin
 import (
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ func (f files) names() []string { return slices.Sorted(maps.Keys(f)) }
 func (f files) entries() []outfile.Entry {
 	var sources, last []outfile.Entry
 	for _, name := range f.names() {
-		e := outfile.Entry{Name: name, Content: []byte(f[name]), Executable: path.Ext(name) == ".sh"}
+		e := outfile.Entry{Name: name, Content: []byte(f[name]), Executable: strings.HasPrefix(f[name], "#!/")}
 		if name == sumsFile {
 			last = append(last, e)
 		} else {

@@ -1,7 +1,7 @@
 package plugin
 
 import (
-	"regexp"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,22 +38,37 @@ func rustSDK() (files, error) {
 	return sdk, err
 }
 
-var pythonPackage = regexp.MustCompile(`\bpysolo\b`)
-
-// planPython copies the Python example. Its package is always called backend, because
-// the project's name could shadow a module that it imports.
+// planPython copies the Raft or the store's driver that speaks lines.
 func (p *project) planPython() error {
-	sources, err := readTree(examples.Source, "python")
+	example, readme := "py-raft", "new/python/README.md.tmpl"
+	p.Executable = "raft.py"
+	p.next = []string{
+		"quorate plugin simulate ./raft.py --effort 0.1",
+		"quorate plugin verify ./raft.py --lines --level 3 --quick --topics require --parallel 4",
+	}
+	if p.store {
+		example, readme = "py-store", "new/python-store/README.md.tmpl"
+		p.Executable = "store.py"
+		p.next = []string{`quorate plugin test-store ./store.py --options '{"path": "logs.db"}'`}
+	}
+	source, err := examples.Source.ReadFile("lines/" + p.Executable)
 	if err != nil {
 		return err
 	}
-	p.next = []string{"./run.sh", "quorate plugin verify build/quorate-" + p.Name + " --level 1"}
-	rename := strings.NewReplacer("python-solo", p.Name, "../../../consensus/consensuspb", "proto")
-	for name, content := range sources {
-		p.files[pythonPackage.ReplaceAllString(name, "backend")] = rename.Replace(pythonPackage.ReplaceAllString(content, "backend"))
-	}
-	return p.render("new/python/*")
+	const format = "docs/plugins/lines.md"
+	adapt := strings.NewReplacer(strconv.Quote(example), strconv.Quote(p.Name), format, path.Join(pythonFolder, format))
+	p.files[p.Executable] = adapt.Replace(string(source))
+	return p.render(readme, "new/python/manual.part")
 }
 
-// pythonSDK returns the service definition. Everything else in a Python project belongs to its author.
-func pythonSDK() (files, error) { return files{"consensus.proto": consensuspb.Source}, nil }
+// pythonFolder holds only the manual, because a program that speaks lines needs no SDK.
+const pythonFolder = "manual"
+
+func noSDK() (files, error) { return files{}, nil }
+
+// formerPython is the carried folder of a Python project from release 06776868, which serves gRPC by itself.
+var formerPython = carried{
+	folder:      "proto",
+	sources:     func() (files, error) { return files{"consensus.proto": consensuspb.Source}, nil },
+	afterUpdate: []string{"./run.sh"},
+}

@@ -20,7 +20,7 @@ func TestOnlyDeadLinksBecomeText(t *testing.T) {
 
 func TestTheManualOfAProjectHasNoDeadLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:]+)[)#]`)
-	for args, folder := range map[string]string{"mine --replicated": goFolder, "mine --language rust": "sdk"} {
+	for args, folder := range map[string]string{"mine --replicated": goFolder, "mine --language rust": "sdk", "mine --language python": pythonFolder} {
 		dir, err := runPluginNew(t, args)
 		must.NoError(t, err)
 		manual := filepath.Join(dir, folder, "docs/plugins")

@@ -29,8 +29,10 @@ func TestPluginNewWritesProjects(t *testing.T) {
 			"Cargo.toml": `name = "my-raft"`, "Cargo.lock": `name = "my-raft"`, "sdk/proto/consensus.proto": "service Consensus",
 		},
 		"json --language python": {
-			"run.sh": "$here/proto", "backend/service.py": `= "json"`, "backend/__main__.py": "import", "proto/consensus.proto": "service Consensus",
+			"raft.py": `"name": "json"`, "README.md": "switch ./raft.py:lines", "manual/docs/plugins/lines.md": "# Plugins that speak lines",
 		},
+		"books --language python --store":     {"store.py": `"name": "books"`, "README.md": "test-store ./store.py"},
+		"mine --language python --replicated": {"raft.py": "manual/docs/plugins/lines.md"},
 		"paxos --replicated": {
 			"main.go": `const name = "paxos"`, "algorithm.go": "func newAlgorithm", "conformance_test.go": "consensustest.Run",
 			"simulation_test.go": "func TestAlgorithmInSimulation", "README.md": "switch ./paxos", ".gitignore": "/paxos\n", "third_party/quorate/VERSION": "quorate ",
@@ -46,9 +48,10 @@ func TestPluginNewWritesProjects(t *testing.T) {
 		"mine --language rust --replicated": {"Cargo.toml": `name = "mine"`},
 		"paxos":                             {"paxos/backend.go": "package paxos", "README.md": "go build -o quorate-paxos ."},
 
-		"gated --replicated":    {"README.md": "\nquorate compare ./old ./new --fail-if-worse 5%\n```\n\n## The SDK"},
-		"gated --store":         {"README.md": `quorate compare ./old ./new --fail-if-worse 5% --options "$OPTIONS"`},
-		"gated --language rust": {"README.md": "quorate compare ./old ./new --fail-if-worse 5%"},
+		"gated --replicated":      {"README.md": "\nquorate compare ./old ./new --fail-if-worse 5%\n```\n\n## The SDK"},
+		"gated --store":           {"README.md": `quorate compare ./old ./new --fail-if-worse 5% --options "$OPTIONS"`},
+		"gated --language python": {"README.md": "quorate compare ./old.py ./raft.py --lines --fail-if-worse 5%"},
+		"gated --language rust":   {"README.md": "quorate compare ./old ./new --fail-if-worse 5%"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			dir, err := runPluginNew(t, args)
@@ -66,19 +69,18 @@ func TestPluginNewWritesProjects(t *testing.T) {
 
 func TestPluginNewRefusesWhatWouldNotBuild(t *testing.T) {
 	for args, want := range map[string]string{
-		"mine --language zig":                 "python",
-		"mine --language rust --module a/b":   "only to Go",
-		"raft --language rust":                "try my-raft",
-		"deps --language rust":                "is taken",
-		"mine --language python --replicated": "no SDK with a peer transport",
-		"mine --module a//b":                  "--module: malformed",
-		"mine --source .":                     "is not the directory of Quorate's repository",
-		"mine --library --language rust":      "only to Go",
-		"mine --library --replicated":         "different projects",
-		"mine --store --language python":      "only to Go",
-		"mine --store --replicated":           "a project of its own",
-		"internal --library":                  "try my-internal",
-		"go-to":                               "is taken",
+		"mine --language zig":               "python",
+		"mine --language rust --module a/b": "only to Go",
+		"raft --language rust":              "try my-raft",
+		"deps --language rust":              "is taken",
+		"mine --module a//b":                "--module: malformed",
+		"mine --source .":                   "is not the directory of Quorate's repository",
+		"mine --library --language rust":    "only to Go",
+		"mine --library --replicated":       "different projects",
+		"mine --store --language rust":      "only to Go and Python",
+		"mine --store --replicated":         "a project of its own",
+		"internal --library":                "try my-internal",
+		"go-to":                             "is taken",
 	} {
 		dir, err := runPluginNew(t, args)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -103,27 +105,25 @@ func TestNextSteps(t *testing.T) {
 	}
 }
 
-// A project in Rust or Python has every file of its example, although go:embed lists them by hand.
-func TestProjectsHaveAllOfTheirExample(t *testing.T) {
-	for _, language := range []string{"rust", "python"} {
-		dir, err := runPluginNew(t, "mine --language "+language)
-		must.NoError(t, err)
-		must.NoError(t, fs.WalkDir(os.DirFS(filepath.Join(repository, "plugins/examples", language)), ".", func(name string, d fs.DirEntry, err error) error {
-			if err != nil {
-				return err
-			}
-			if slices.Contains([]string{"target", "build", "__pycache__"}, d.Name()) {
-				return fs.SkipDir
-			}
-			if !slices.Contains([]string{".rs", ".toml", ".lock", ".proto", ".py", ".txt", ".sh"}, filepath.Ext(name)) {
-				return nil
-			}
-			if info, err := os.Lstat(filepath.Join(dir, strings.Replace(name, "pysolo", "backend", 1))); err != nil || !info.Mode().IsRegular() {
-				t.Errorf("the project lacks %s/%s (%v): add it to plugins/examples/source.go", language, name, err)
-			}
+// The project has every file of its example, although go:embed lists them by hand.
+func TestRustProjectHasAllOfItsExample(t *testing.T) {
+	dir, err := runPluginNew(t, "mine --language rust")
+	must.NoError(t, err)
+	must.NoError(t, fs.WalkDir(os.DirFS(filepath.Join(repository, "plugins/examples/rust")), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.Name() == "target" {
+			return fs.SkipDir
+		}
+		if !slices.Contains([]string{".rs", ".toml", ".lock", ".proto"}, filepath.Ext(name)) {
 			return nil
-		}))
-	}
+		}
+		if info, err := os.Lstat(filepath.Join(dir, name)); err != nil || !info.Mode().IsRegular() {
+			t.Errorf("the project lacks rust/%s (%v): add it to plugins/examples/source.go", name, err)
+		}
+		return nil
+	}))
 }
 
 const repository = "../../.."

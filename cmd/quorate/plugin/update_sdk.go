@@ -25,9 +25,10 @@ func newUpdateSDK() *cobra.Command {
 		Long: `Replace a project's copy of the SDK with the one in this quorate. DIR is a project from
 "quorate plugin new"; the default is the current directory.
 
-The copy is the folder third_party/quorate in Go, sdk in Rust, and proto in Python. Its file
-VERSION says where it came from. Nothing outside that folder changes, and files that you have
-added to it stay. If you have edited one of its files, the command names it and changes nothing.`,
+The copy is the folder third_party/quorate in Go, and sdk in Rust. Python needs no SDK, so its
+folder manual has only the pages for authors. The file VERSION says where the copy came from.
+Nothing outside that folder changes, and files that you have added to it stay. If you have edited
+one of its files, the command names it and changes nothing.`,
 		Example: `  quorate plugin update-sdk`,
 		Args:    cli.Arguments(0, 1),
 	}
@@ -73,13 +74,20 @@ func updateSDK(dir, version string, force bool) (report string, err error) {
 	if err := outfile.Update(root, outfile.Public, u.changed.entries(), u.obsolete); err != nil {
 		return "", fmt.Errorf("update %s: %w", folder, err)
 	}
-	return fmt.Sprintf("%s was from %s, and is now from quorate %s. %s", folder, cli.Printable(u.from), version, nextSteps(dir, sdk.afterUpdate)), nil
+	report = fmt.Sprintf("%s was from %s, and is now from quorate %s.", folder, cli.Printable(u.from), version)
+	if len(sdk.afterUpdate) == 0 {
+		return report + "\n", nil
+	}
+	return report + " " + nextSteps(dir, sdk.afterUpdate), nil
 }
 
 func findCarried(dir string) (carried, error) {
-	var folders []string
+	var known []carried
 	for _, name := range slices.Sorted(maps.Keys(languages)) {
-		sdk := languages[name].sdk
+		known = append(known, languages[name].sdk)
+	}
+	var folders []string
+	for _, sdk := range append(known, formerPython) {
 		if _, err := os.Stat(filepath.Join(dir, sdk.folder, sumsFile)); !errors.Is(err, fs.ErrNotExist) {
 			return sdk, err
 		}

@@ -13,9 +13,8 @@ import (
 
 // oldProject writes a project as a quorate v1 would have, with a file of the author's inside the SDK. Compared with this
 // SDK, that one has a changed file and a further one, and lacks all others.
-func oldProject(t *testing.T, language, changed string) (dir string) {
+func oldProject(t *testing.T, sdk carried, changed string) (dir string) {
 	t.Helper()
-	sdk := languages[language].sdk
 	sdk.sources = func() (files, error) { return files{changed: "old", "former/file": "old"}, nil }
 	old, err := sdk.files("v1")
 	must.NoError(t, err)
@@ -35,12 +34,18 @@ func contentOf(t *testing.T, dir string) files {
 }
 
 func TestUpdateSDK(t *testing.T) {
-	for language, changed := range map[string]string{"go": "consensus/doc.go", "rust": "src/lib.rs", "python": "consensus.proto"} {
-		t.Run(language, func(t *testing.T) {
-			dir, sdk := oldProject(t, language, changed), languages[language].sdk
+	for changed, sdk := range map[string]carried{
+		"consensus/doc.go": languages["go"].sdk, "src/lib.rs": languages["rust"].sdk, "docs/plugins/lines.md": languages["python"].sdk,
+		"consensus.proto": formerPython,
+	} {
+		t.Run(sdk.folder, func(t *testing.T) {
+			dir := oldProject(t, sdk, changed)
 			report, err := updateSDK(dir, "v2", false)
 			if err != nil || !strings.Contains(report, "was from quorate v1, and is now from quorate v2") {
 				t.Fatalf("got %q, %v", report, err)
+			}
+			if hasBuild := sdk.folder != pythonFolder; strings.Contains(report, "Next:") != hasBuild {
+				t.Errorf("the project has a build: %v, but the report is %q", hasBuild, report)
 			}
 			current, err := sdk.files("v2")
 			must.NoError(t, err)
@@ -72,7 +77,7 @@ func TestUpdateSDKKeepsEdits(t *testing.T) {
 		{"a record that names a file outside", sumsFile, sumOf("mine") + "  ../own\n", "invalid line", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			dir := oldProject(t, "rust", "src/lib.rs")
+			dir := oldProject(t, languages["rust"].sdk, "src/lib.rs")
 			must.NoError(t, os.WriteFile(filepath.Join(dir, "sdk", tt.file), []byte(tt.content), 0o644))
 			before := contentOf(t, dir)
 			if _, err := updateSDK(dir, "v2", false); err == nil || !strings.Contains(err.Error(), tt.want) {

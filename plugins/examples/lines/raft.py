@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Raft as a consensus backend for Quorate, with pre-vote, leadership transfer and changes of members.
 
-Read class Raft, which is the whole algorithm. Replica and serve only speak the format of docs/plugins/lines.md. They
-share this file so that one checksum covers everything.
+Read class Raft, which is the whole algorithm. Replica and serve only speak the format of
+docs/plugins/lines.md. They share this file so that one checksum covers everything.
 """
 
 import json

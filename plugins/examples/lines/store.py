@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A store's driver for Quorate, on an SQLite file that all nodes share. docs/plugins/lines.md defines the format."""
+"""A store's driver for Quorate, on a shared SQLite file. docs/plugins/lines.md has the format."""
 
 import json
 import sqlite3
