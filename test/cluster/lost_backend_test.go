@@ -352,7 +352,9 @@ func TestRestoreASingleNodeFromItsCopy(t *testing.T) {
 					must.NoError(t, os.RemoveAll(filepath.Join(n.DataDir(), log)))
 				}
 
-				refusalOf(ctx, t, n, causes.LostBackendPage)
+				for range 6 { // each attempt adds an entry to an older log, until that has its former length
+					refusalOf(ctx, t, n, causes.LostBackendPage)
+				}
 				for _, args := range [][]string{{"export", "--file", "unwritten"}, {"recover", "--dry-run"}} {
 					says(ctx, t, cluster, false, causes.LostBackendPage, append([]string{"consensus", "--config", n.ConfigFile()}, args...)...)
 				}

@@ -16,13 +16,14 @@ import (
 type Applied struct {
 	Term, Index uint64
 	dataDir     string
+	alone       bool // the node is the log's only voter
 }
 
 func (s *state) applied(dataDir string) Applied {
 	if s.StoredBy == "" {
 		return Applied{}
 	}
-	return Applied{Term: s.Position.Term, Index: s.Position.Index, dataDir: dataDir}
+	return Applied{Term: s.Position.Term, Index: s.Position.Index, dataDir: dataDir, alone: s.Members.onlyVoter(s.Replica)}
 }
 
 // AppliedIn returns what a stopped node has applied. It changes nothing.
@@ -66,17 +67,18 @@ func (a Applied) Check(ctx context.Context, log consensus.Client) error {
 	if a.Index == 0 {
 		return nil
 	}
-	short := a.endsBefore(ctx, log)
+	onStore := log.Describe().OnStore()
+	// Only a log that can elect without the other nodes grows over the entries that it lacks.
+	mayHaveGrown := onStore || a.alone
+	lacksEntry := a.endsBefore(ctx, log) || (mayHaveGrown && a.isOverwritten(ctx, log))
 	switch {
-	case !log.Describe().OnStore() && short:
-		return refusal("the metadata log in %s/consensus is an old copy, or was cut short: this node has applied position %d, but %w; %s",
-			a.dataDir, a.Index, consensus.ErrAheadOfLog, olderLogAdvice)
-	case !log.Describe().OnStore():
+	case !lacksEntry:
 		return nil
-	case short || a.isOverwritten(ctx, log):
+	case onStore:
 		return StoreWentBack(log.Describe().Backend, a.Index)
 	}
-	return nil
+	return refusal("the metadata log in %s/consensus is an old copy, or was cut short: this node has applied position %d, but %w; %s",
+		a.dataDir, a.Index, consensus.ErrAheadOfLog, olderLogAdvice)
 }
 
 // StoreWentBack is the refusal of a node whose store lacks the entry at a position that the node has applied. All replicas
@@ -104,7 +106,7 @@ func (a Applied) endsBefore(ctx context.Context, log consensus.Client) bool {
 }
 
 // isOverwritten reports whether the log is known to have another entry in place of the applied one. Every election adds an
-// entry, so a store that has gone back soon has its former length again.
+// entry, so a log that has gone back soon has its former length again.
 func (a Applied) isOverwritten(ctx context.Context, log consensus.Client) (overwritten bool) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -113,7 +115,8 @@ func (a Applied) isOverwritten(ctx context.Context, log consensus.Client) (overw
 		if len(b.Entries) == 0 {
 			return nil
 		}
-		overwritten = b.Entries[0].Term != a.Term
+		first := b.Entries[0]
+		overwritten = first.Index == a.Index && first.Term != a.Term
 		return io.EOF
 	})
 	return overwritten

@@ -78,9 +78,14 @@ func (p *present) take(img *metadata.Image, incarnation string, term, index uint
 
 // lacksEntriesOf reports whether a log has gone back behind the same node's copy, which holds only committed entries.
 func lacksEntriesOf(log, kept *metadata.Image) bool {
-	// A backend that is started to read its log adds an entry, which may take the place of a lost one.
-	replaced := log.NextBrokerEpoch == kept.NextBrokerEpoch && log.Index == kept.Index && log.Term != kept.Term
-	return replaced || kept.IsLaterThan(log)
+	if log.NextBrokerEpoch != kept.NextBrokerEpoch || log.Index < kept.Index {
+		return kept.IsLaterThan(log)
+	}
+	// Each start of a sole voter's backend adds an entry, which may take the place of a lost one.
+	if log.Index == kept.Index {
+		return log.Term != kept.Term
+	}
+	return !log.MayFollow(kept)
 }
 
 // copyProblem says why the copy cannot stand in for the log, or is empty.

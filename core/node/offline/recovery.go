@@ -174,8 +174,8 @@ func withRestoreAdvice(err error) error {
 func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
 	kept, err := metacopy.Read(cfg.Node.DataDir)
 	if err == nil && r.Archive == "" && lacksEntriesOf(best.image, kept.Image) {
-		return fmt.Errorf("the metadata log of node %d is an old copy, or was cut short: it ends at position %d, and node %d has applied position %d; %s",
-			best.node, best.image.Index, cfg.Node.ID, kept.Image.Index, causes.RestoreAdvice)
+		return fmt.Errorf("the metadata log of node %d is an old copy, or was cut short: it lacks entries that node %d has applied, up to position %d; %s",
+			best.node, cfg.Node.ID, kept.Image.Index, causes.RestoreAdvice)
 	}
 	return nil
 }
