@@ -62,10 +62,8 @@ func acking(first, last int64, types ...int8) option {
 func (m *member) request(options []option) FetchRequest {
 	r := FetchRequest{
 		MaxWait: time.Second, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 1000,
-		Request: Request{
-			Group: "workers", Member: m.id, Epoch: m.epoch, Connection: m.connection, Partitions: []Part{{Key: key(0)}}, MayRenew: true,
-			Allow: func(metadata.UUID) error { return nil },
-		},
+		Group: "workers", Member: m.id, Epoch: m.epoch, Connection: m.connection, Partitions: []Part{{Key: key(0)}}, MayRenew: true,
+		Allow: func(metadata.UUID) error { return nil },
 	}
 	for _, change := range options {
 		change(&r)

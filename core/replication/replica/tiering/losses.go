@@ -115,7 +115,7 @@ func (t *Task) damage(r Replica) (all []storage.Damage) {
 	for _, x := range found {
 		d := storage.Damage{
 			Broker: t.ID, Reason: x.cause.Error(), State: storage.NoCopy,
-			PartitionRange: storage.PartitionRange{Topic: r.Topic, Partition: t.key.Partition, First: x.from, Last: x.end - 1},
+			Topic: r.Topic, Partition: t.key.Partition, First: x.from, Last: x.end - 1,
 		}
 		if order != nil {
 			d.State = storage.Repairing
