@@ -8,6 +8,13 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
+// The columns of a check.
+const oldBuild, newBuild = 0, 1
+
+// leastRounds is the share of the old build's rounds that the new one must have in a measure. It allows for a round
+// that a busy machine has spoilt.
+const leastRounds = 0.75
+
 // verdict is the outcome of --fail-if-worse.
 type verdict struct {
 	Passed bool
@@ -28,54 +35,93 @@ func (r *Result) check(findings []Finding) *verdict {
 	if r.FailIfWorse == nil || len(r.Contenders) != 2 {
 		return nil
 	}
-	const old, changed = 0, 1
 	share := *r.FailIfWorse
-	measures, obstacle := r.checked(findings)
-	if obstacle != "" {
+	if obstacle := r.obstacle(findings); obstacle != "" {
 		return &verdict{reason: obstacle}
+	}
+	measures, undecided := r.checked(findings)
+	if len(measures) == 0 {
+		return &verdict{reason: fmt.Sprintf("no metric has the %d rounds that an interval needs, without a \"never\" of %s", minRounds, r.label(oldBuild))}
 	}
 	// The measures share the error rate. Only one end of each interval can fail the check, so the other may miss as often.
 	miss := 2 * errorRate / float64(len(measures))
-	var regressions []string
+	var regressions, vague []string
 	for _, m := range measures {
-		if d := r.pair(m, old, changed, miss).Difference; m.isWorseBy(d, share) {
+		d := r.pair(m, oldBuild, newBuild, miss).Difference
+		switch {
+		case m.isWorseBy(d, share):
 			regressions = append(regressions, fmt.Sprintf("the %s (%s)", m.Name, m.shift(d.Value)))
+		case m.isVague(d):
+			vague = append(vague, "the "+m.Name)
 		}
 	}
-	than := fmt.Sprintf("worse than %s by more than %s %%", r.label(old), percentOf(share))
-	if len(regressions) > 0 {
-		return &verdict{reason: fmt.Sprintf("%s is clearly %s in %s", r.label(changed), than, enumerate(regressions))}
+	caveat := ""
+	if len(undecided) > 0 {
+		caveat += "; " + enumerate(undecided) + " could not be judged"
 	}
-	return &verdict{Passed: true, reason: fmt.Sprintf("%s is not clearly %s, in %s", r.label(changed), than, phrase.Plural(len(measures), "metric"))}
+	if len(vague) > 0 {
+		caveat += "; " + tooVague + ": " + enumerate(vague)
+	}
+	than := fmt.Sprintf("worse than %s by more than %s %%", r.label(oldBuild), percentOf(share))
+	if len(regressions) > 0 {
+		return &verdict{reason: fmt.Sprintf("%s is clearly %s in %s%s", r.label(newBuild), than, enumerate(regressions), caveat)}
+	}
+	return &verdict{Passed: true, reason: fmt.Sprintf("%s is not clearly %s, in %s%s", r.label(newBuild), than, phrase.Plural(len(measures), "metric"), caveat)}
 }
 
-// checked returns the measures that the check judges, or what prevents it.
-func (r *Result) checked(findings []Finding) (measures []Measure, obstacle string) {
+// obstacle returns why the new build fails whatever its values are, or "".
+func (r *Result) obstacle(findings []Finding) string {
 	switch {
 	case len(r.Faults) > 0:
-		return nil, "a contender lost or changed data"
+		return "a contender lost or changed data"
 	case r.Interrupted:
-		return nil, "the run did not finish"
+		return "the run did not finish"
 	}
 	var lacking []string
 	for _, f := range findings {
-		// An omission is a trial that does not apply, or one that went wrong by no fault of the backend.
-		excused := len(r.about(r.Omissions, f.Key, 1)) > 0
-		p, compared := f.pairOf(0, 1)
-		switch {
-		case compared && p.hasInterval():
-			measures = append(measures, f.Measure)
-		case r.compares(f.Measure) && !excused && len(r.byRound(f.Measure, 0)) >= minRounds && len(r.byRound(f.Measure, 1)) < minRounds:
+		if r.compares(f.Measure) && r.lacksRounds(f.Measure) {
 			lacking = append(lacking, "the "+f.Name)
 		}
 	}
 	if len(lacking) > 0 {
-		return nil, fmt.Sprintf("%s has too few values of %s; the warnings and notes say why", r.label(1), enumerateFirst(lacking))
+		return fmt.Sprintf("%s has too few values of %s; the warnings and notes say why", r.label(newBuild), enumerateFirst(lacking))
 	}
-	if len(measures) == 0 {
-		return nil, fmt.Sprintf("no metric has the %d rounds that an interval needs", minRounds)
+	return ""
+}
+
+// lacksRounds reports whether clearly fewer rounds of a measure count for the new build than for the old one. Only a
+// trial that does not apply is an excuse: a crash or a fallback to in-sync replicas is none.
+func (r *Result) lacksRounds(m Measure) bool {
+	due := r.byRound(m, oldBuild)
+	for _, o := range r.about(r.Omissions, m.Key, newBuild) {
+		if !o.Failed {
+			delete(due, o.Round)
+		}
 	}
-	return measures, ""
+	got := 0
+	for _, s := range r.counted(m.Key, newBuild) {
+		if s.Value > 0 || !m.Higher { // a throughput of 0 enters no comparison
+			got++
+		}
+	}
+	// After a "never" of the old build no interval can fail the check, so the recoveries are counted instead.
+	oldNevers := r.nevers(m.Key, oldBuild)
+	stopsRecovering := oldNevers > 0 && r.nevers(m.Key, newBuild)-oldNevers > got/2
+	return stopsRecovering || float64(got) < leastRounds*float64(len(due))
+}
+
+// checked returns the measures that can show a regression, and the names of those that have values but cannot.
+func (r *Result) checked(findings []Finding) (measures []Measure, undecided []string) {
+	for _, f := range findings {
+		p, compared := f.pairOf(oldBuild, newBuild)
+		switch {
+		case compared && p.hasInterval() && !p.unknownFirst:
+			measures = append(measures, f.Measure)
+		case r.compares(f.Measure) && f.Estimates[oldBuild].Count+f.Estimates[newBuild].Count > 0:
+			undecided = append(undecided, "the "+f.Name)
+		}
+	}
+	return measures, undecided
 }
 
 // isWorseBy reports whether a whole interval is worse than the first series by more than a share of its mean. An absolute

@@ -18,6 +18,38 @@ func TestCheck(t *testing.T) {
 		return r
 	}
 	withoutTopics := func() *Result { return steady(6, figures{"commit_p50": {1, 1}, "records_mb": {100}}) }
+	remarks := func(key string, contender, rounds int) (out []Remark) {
+		for round := range rounds {
+			out = append(out, visit{contender: contender, round: round}.remark(key, "why"))
+		}
+		return out
+	}
+	fallingBack := func(contender, rounds int) *Result {
+		r := steady(20, figures{"commit_p50": {1, 1}, "records_mb": {100, 100}})
+		r.Fallbacks = remarks("records_mb", contender, rounds)
+		return r
+	}
+	crashing := changed(steady(6, figures{"commit_p50": {1, 1}}), func(r *Result) {
+		r.Focused = false
+		for round := range r.Rounds {
+			(&run{result: r}).noteTrial(&trial{scenario: scenarios[0], visit: visit{round: round}, availability: reelected, recovered: true})
+			(&run{result: r}).noteTrial(&trial{scenario: scenarios[0], visit: visit{contender: 1, round: round}, failed: io.EOF})
+		}
+	})
+	triedOnce := func(omission Remark) *Result {
+		r := steady(6, figures{"commit_p50": {1, 1}}).add("half_cut", 0, 1)
+		r.Focused, r.Omissions = false, []Remark{omission}
+		return r
+	}
+	// never returns a run in which each build does not recover in its first rounds.
+	never := func(rounds ...int) *Result {
+		r := steady(6, figures{"commit_p50": {1, 1}, killTopic: {1, 5}})
+		for i, s := range r.Samples {
+			r.Samples[i].Never = s.Measure == killTopic && s.Round < rounds[s.Contender]
+		}
+		return r
+	}
+	const tooFew = "Check failed: two has too few values of "
 	for _, tt := range []struct {
 		name string
 		r    *Result
@@ -36,7 +68,18 @@ func TestCheck(t *testing.T) {
 		{"an outage grows", steady(6, figures{killTopic: {0.06, 0.6}}), "in the outage after a killed leader (+0.540 s)."},
 		{"it no longer recovers", tried(t, 6, always(reelected), always(stuck)), "Check failed: two is clearly worse"},
 		{"it no longer carries topics", withoutTopics(), "Check failed: two has too few values of the throughput"},
-		{"a trial does not apply", changed(withoutTopics(), func(r *Result) { r.Omissions = []Remark{{Measure: "records_mb", Contender: 1}} }), passes},
+		{"a trial does not apply", changed(withoutTopics(), func(r *Result) { r.Omissions = remarks("records_mb", 1, 6) }), passes},
+		{"it applies to some rounds", changed(withoutTopics(), func(r *Result) { r.Omissions = remarks("records_mb", 1, 1) }), tooFew},
+		{"it crashes in a scenario", saved(t, crashing), tooFew + "the wait for a commit"},
+		{"it fails the only trial", triedOnce(visit{contender: 1}.failure("half_cut", io.EOF)), tooFew + "the outage with an isolated leader"},
+		{"the only trial does not apply", triedOnce(visit{contender: 1}.remark("half_cut", keepsStore)), passes + "1 metric; the outage with an isolated leader could not"},
+		{"it mostly falls back", fallingBack(1, 17), tooFew + "the throughput"},
+		{"it seldom falls back", fallingBack(1, 2), passes + "2 metrics."},
+		{"the old one always falls back", fallingBack(0, 20), passes + "1 metric; the throughput could not be judged."},
+		{"too noisy", steady(4, figures{"commit_p50": {1}}).add("commit_p50", 1, 0.3, 3, 0.4, 4), passes + "1 metric; not measured well enough: the metadata commit latency."},
+		{"no throughput", steady(6, figures{"commit_p50": {1, 1}, "records_mb": {100, 0}}), tooFew + "the throughput"},
+		{"the old one once does not recover", never(1, 0), passes + "1 metric; the outage after a killed leader could not be judged."},
+		{"and the new one never does", never(1, 6), tooFew + "the outage after a killed leader"},
 		{"two rounds", steady(2, figures{"commit_p50": {1, 1}}), "Check failed: no metric has the 3 rounds"},
 		{"Ctrl-C", changed(steady(6, example), func(r *Result) { r.Interrupted = true }), "Check failed: the run did not finish."},
 		{"lost data", changed(steady(6, example), func(r *Result) { r.Faults = []Fault{{Contender: 1}} }), "Check failed: a contender lost"},

@@ -162,6 +162,13 @@ func (v visit) remark(measure, why string) Remark {
 	return Remark{Measure: v.key(measure), Contender: v.contender, Round: v.round, Why: why}
 }
 
+// failure returns the omission of a measure whose trial went wrong.
+func (v visit) failure(measure string, err error) Remark {
+	m := v.remark(measure, firstLine(err))
+	m.Failed = true
+	return m
+}
+
 // Run compares the backends. When ctx ends it returns the results so far. If a backend keeps failing, it returns them
 // along with the error.
 func Run(ctx context.Context, cfg Config) (*Result, error) {

@@ -103,7 +103,8 @@ func (r *run) tryImpairments(ctx context.Context, v visit) {
 	for left := impairments; len(left) > 0 && ctx.Err() == nil; {
 		done, err := r.impairCluster(ctx, v, left)
 		if left = left[done:]; err != nil && len(left) > 0 {
-			r.omissions, left = append(r.omissions, v.remark(left[0].key, firstLine(err))), left[1:]
+			r.omissions = append(r.omissions, v.failure(left[0].key, err))
+			left = left[1:]
 		}
 	}
 }

@@ -29,16 +29,23 @@ func (r *run) measurePartial(ctx context.Context, round int) error {
 			return err
 		}
 		for _, t := range batch {
-			if t.failed == nil {
-				r.result.Samples = append(r.result.Samples, t.samples()...)
-				continue
-			}
-			r.omit(t, firstLine(t.failed))
-			r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s has no figures for the scenario %q in round %d: %s",
-				r.result.label(t.visit.contender), t.name, round+1, firstLine(t.failed)))
+			r.noteTrial(t)
 		}
 	}
 	return nil
+}
+
+// noteTrial keeps the values of a trial that has ended, or why it has none.
+func (r *run) noteTrial(t *trial) {
+	if t.failed == nil {
+		r.result.Samples = append(r.result.Samples, t.samples()...)
+		return
+	}
+	for _, m := range t.measures() {
+		r.result.Omissions = append(r.result.Omissions, t.visit.failure(m.Key, t.failed))
+	}
+	r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s has no figures for the scenario %q in round %d: %s",
+		r.result.label(t.visit.contender), t.name, t.visit.round+1, firstLine(t.failed)))
 }
 
 // planTrials returns the trials of a round, and notes why there are no others.

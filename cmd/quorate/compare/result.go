@@ -71,6 +71,8 @@ type Remark struct {
 	Contender int    `json:"contender"`
 	Round     int    `json:"round"`
 	Why       string `json:"why"`
+	// Failed marks the omission of a trial that went wrong. Any other omitted trial does not apply to the contender.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // Fault is a violated guarantee.
