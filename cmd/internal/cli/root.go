@@ -31,6 +31,15 @@ func Run(root *cobra.Command) {
 	os.Exit(ExitCode(err, os.Stderr))
 }
 
+// UntilHangup returns a context that also ends when the terminal is closed, for a command that must clean up. Under
+// nohup the command continues instead.
+func UntilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
+}
+
 // checkedOutput remembers the first failed write, so that no command succeeds without its output.
 type checkedOutput struct {
 	w      io.Writer

@@ -127,7 +127,9 @@ Ctrl-C keeps the finished rounds.`,
 		if err := server.RelaxTimers(); err != nil {   // this process stands in for brokers
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning: measuring without the usual timer slack:", err)
 		}
-		result, err := Run(cmd.Context(), cfg)
+		ctx, stop := cli.UntilHangup(cmd.Context())
+		defer stop()
+		result, err := Run(ctx, cfg)
 		if result == nil {
 			return err
 		}
@@ -136,7 +138,7 @@ Ctrl-C keeps the finished rounds.`,
 			if len(result.Warnings) == 0 && len(result.Omissions) > 0 {
 				reasons = append(reasons, result.Omissions[0].Why)
 			}
-			return errors.Join(err, cmd.Context().Err(), errors.New(strings.Join(reasons, "\n")))
+			return errors.Join(err, ctx.Err(), errors.New(strings.Join(reasons, "\n")))
 		}
 		err = errors.Join(err, printComparison(out, result, form))
 		if len(result.Faults) > 0 {
@@ -148,7 +150,7 @@ Ctrl-C keeps the finished rounds.`,
 		if page == "" {
 			return err
 		}
-		if failed := writeReport(cmd.Context(), result, report); failed != nil {
+		if failed := writeReport(ctx, result, report); failed != nil {
 			return errors.Join(err, failed)
 		}
 		fmt.Fprintln(cmd.ErrOrStderr(), "report:", page)

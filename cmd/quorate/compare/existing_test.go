@@ -1,8 +1,14 @@
 package compare
 
 import (
+	"context"
+	"errors"
 	"io"
+	"net"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -20,6 +26,34 @@ func TestFlagsForAnExistingCluster(t *testing.T) {
 		"a ./b" + there: "without a path or options", "a b?c=d" + there: "without a path or options", "a isr" + there: "isr is always measured",
 		"a b --only records --skip outages" + there: "takes a Kafka listener", "a b --profile " + t.TempDir() + "/none": "--profile: ",
 	})
+}
+
+// The run must be cancelled and not killed, or it could not delete its topic.
+func TestClosedTerminalCancelsTheRun(t *testing.T) {
+	hangups := make(chan os.Signal, 1) // keeps the test alive if the command does not catch the signal
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	must.NoError(t, err)
+	defer silent.Close()
+	cmd := NewCommand()
+	cmd.SetErr(io.Discard)
+	cmd.SetOut(io.Discard)
+	cmd.SetArgs([]string{"a", "b", "--bootstrap", silent.Addr().String()})
+	ended := make(chan error, 1)
+	go func() {
+		ended <- cmd.Execute()
+		silent.Close()
+	}()
+	conn, err := silent.Accept()
+	if err != nil {
+		t.Fatal(<-ended)
+	}
+	defer conn.Close()
+	must.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want a cancellation", err)
+	}
 }
 
 func TestCommandRepeatsTheConnection(t *testing.T) {

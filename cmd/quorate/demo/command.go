@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
@@ -65,7 +63,7 @@ line.`,
 		}
 		cfg.Quorate, cfg.In, cfg.Out = self, cmd.InOrStdin(), cmd.OutOrStdout()
 		cfg.Terminal = term.IsTerminal(os.Stdin.Fd()) && term.IsTerminal(os.Stdout.Fd())
-		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
+		ctx, stop := cli.UntilHangup(cmd.Context())
 		defer stop()
 		return Run(ctx, cfg)
 	}

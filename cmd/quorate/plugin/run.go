@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +62,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 			return err
 		}
 		cfg.Dir, cfg.Quorate, cfg.Out = args[0], self, cmd.OutOrStdout()
-		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
+		ctx, stop := cli.UntilHangup(cmd.Context())
 		defer stop()
 		return workbench.Run(ctx, cfg)
 	}
