@@ -76,7 +76,7 @@ var Bugs = []Bug{
 
 	// Reads.
 	{"read-without-quorum", "R1", []string{confirmed, "a.Round()"}},
-	{"read-confirmed-by-earlier-round", "R1", []string{confirmed, confirmed + " + 1"}},
+	{"read-confirmed-by-earlier-round", "R1", []string{confirmed, "min(" + confirmed + " + 1, a.Round())"}}, // the SDK refuses a later round
 	{"read-under-a-lease-of-ticks", "R1", []string{"a.Confirm(" + confirmed + ")", "a.Confirm(" + confirmed + `)
 		if a.Members.Majority(func(id uint64) bool { f := a.followers[id]; return id == a.ID || f != nil && f.round > 0 && f.silent < a.ElectionTicks/2 }) {
 			a.Confirm(a.Round())

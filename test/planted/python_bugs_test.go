@@ -80,7 +80,7 @@ var pythonEdits = map[string][]string{
 
 	// Reads.
 	"read-without-quorum":             {pyConfirmed, "self.round"},
-	"read-confirmed-by-earlier-round": {pyConfirmed, pyConfirmed + " + 1"},
+	"read-confirmed-by-earlier-round": {pyConfirmed, "min(" + pyConfirmed + " + 1, self.round)"},
 	"read-under-a-lease-of-ticks": {
 		pyConfirmed, "self.round if self.quorum(True, lambda f: f.round > 0 and f.silent < self.election_ticks // 2) else " + pyConfirmed,
 	},

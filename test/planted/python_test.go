@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { executable.Main(&quorate, m.Run) }
 
 // pythonSeeds names a seed that finds a bug early, where seed 1 does not. After a change to raft.py or to the simulator,
 // a seed may need more of the default effort, but must still find its bug.
-var pythonSeeds = map[string]int{"match-survives-reelection": 2, "round-survives-new-leader": 2}
+var pythonSeeds = map[string]int{"match-survives-reelection": 2}
 
 func TestEveryBugFitsThePythonRaft(t *testing.T) {
 	for _, b := range Bugs {

@@ -64,8 +64,13 @@ func (r *Replica[M]) Lead() { r.loop.lead() }
 func (r *Replica[M]) Round() uint64 { return r.loop.reads.round }
 
 // Confirm reports that a majority still followed this leader after round had begun. It answers the reads that waited
-// for that round (rule R1).
-func (r *Replica[M]) Confirm(round uint64) { r.loop.reads.confirm(round, r.Term()) }
+// for that round (rule R1). The round must not exceed Round.
+func (r *Replica[M]) Confirm(round uint64) {
+	if round > r.Round() {
+		panic(fmt.Sprintf("rule R1: the newest round is %d, and the algorithm confirms round %d", r.Round(), round))
+	}
+	r.loop.reads.confirm(round, r.Term())
+}
 
 // Successor returns the voter that this leader is asked to hand over to, or consensus.NoLeader. Meanwhile no proposals
 // are appended. The request ends after an election timeout.

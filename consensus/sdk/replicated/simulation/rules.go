@@ -66,7 +66,7 @@ func (w *world) panicked(p any) {
 		w.failure.stack = callers()
 	}
 	m := refusal().FindStringSubmatch(fmt.Sprint(p))
-	for _, r := range []rule{ruleTermGrows, ruleLeadOnce, ruleDelivered, ruleDense, ruleAgreement, ruleBounded} {
+	for _, r := range []rule{ruleTermGrows, ruleLeadOnce, ruleDelivered, ruleDense, ruleAgreement, ruleRead, ruleBounded} {
 		if m == nil || m[1] != r.id {
 			continue
 		}
