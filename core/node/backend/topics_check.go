@@ -46,7 +46,11 @@ func (c candidate) whyTopicsLeave() string {
 		return ""
 	case c.removed:
 		key := configs.ExternalKey(c.offer.Backend)
-		return fmt.Sprintf("the config file does not define that backend; to keep them on it, set %s/path to %s, and %[1]s/sha256 to %[3]s", key, c.External.Path, c.External.SHA256)
+		settings := fmt.Sprintf("%s/path to %s", key, c.External.Path)
+		if c.External.Lines {
+			settings += fmt.Sprintf(", %s/lines to true", key)
+		}
+		return fmt.Sprintf("the config file does not define that backend; to keep them on it, set %s, and %s/sha256 to %s", settings, key, c.External.SHA256)
 	}
 	return c.offer.Unable
 }
