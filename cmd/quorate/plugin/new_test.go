@@ -48,10 +48,11 @@ func TestPluginNewWritesProjects(t *testing.T) {
 		"mine --language rust --replicated": {"Cargo.toml": `name = "mine"`},
 		"paxos":                             {"paxos/backend.go": "package paxos", "README.md": "go build -o quorate-paxos ."},
 
-		"gated --replicated":      {"README.md": "\nquorate compare ./old ./new --fail-if-worse 5%\n```\n\n## The SDK"},
-		"gated --store":           {"README.md": `quorate compare ./old ./new --fail-if-worse 5% --options "$OPTIONS"`},
-		"gated --language python": {"README.md": "quorate compare ./old.py ./raft.py --lines --fail-if-worse 5%"},
-		"gated --language rust":   {"README.md": "quorate compare ./old ./new --fail-if-worse 5%"},
+		"gated --replicated":              {"README.md": "\nquorate compare ./old ./new --fail-if-worse 5%\n```\n\n## The SDK"},
+		"gated --store":                   {"README.md": `quorate compare ./old ./new --fail-if-worse 5% --options "$OPTIONS"`},
+		"gated --language python":         {"README.md": "quorate compare ./old.py ./raft.py --lines --fail-if-worse 5%"},
+		"gated --language python --store": {"README.md": `quorate compare ./old.py ./store.py --lines --fail-if-worse 5% --options "$OPTIONS"`},
+		"gated --language rust":           {"README.md": "quorate compare ./old ./new --fail-if-worse 5%"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			dir, err := runPluginNew(t, args)
