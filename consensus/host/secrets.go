@@ -31,10 +31,28 @@ func MaskEnvironment(env map[string]string) map[string]string {
 
 // RedactEnvironment removes a plugin's variables from text that it has printed without a [Host].
 func RedactEnvironment(text string, env map[string]string) string {
-	var guard secret.Guard
-	guard.Presume(nil, env)
-	return guard.Redact(text)
+	return NewRedactor(nil, env).Redact(text)
 }
+
+// Redactor removes secrets from the output of a plugin that runs without a [Host]. It is safe for concurrent use.
+type Redactor struct {
+	guard   secret.Guard
+	options json.RawMessage
+}
+
+// NewRedactor returns a Redactor for a plugin's options and variables. Until Learn is called, it hides each option that
+// looks like a secret.
+func NewRedactor(options json.RawMessage, env map[string]string) *Redactor {
+	r := &Redactor{options: options}
+	r.guard.Presume(options, env)
+	return r
+}
+
+// Learn tells r which options are secret.
+func (r *Redactor) Learn(s Secrets) { r.guard.Learn(s.schema, r.options) }
+
+// Redact returns text with Hidden in place of each secret.
+func (r *Redactor) Redact(text string) string { return r.guard.Redact(text) }
 
 // Secrets knows which options of a plugin are secret.
 type Secrets struct{ schema secret.Schema }

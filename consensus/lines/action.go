@@ -52,7 +52,7 @@ func (act action) check() error {
 		{"index", act.Index != nil},
 		{"round", act.Round != nil},
 		{"from", act.From != nil},
-		{"body", act.Body != nil},
+		{"body", isGiven(act.Body)},
 	}
 	if err := checkFields(fields, op.required, op.optional); err != nil {
 		return fmt.Errorf("%q %w", act.Op, err)
@@ -77,7 +77,7 @@ func (a *algorithm) perform(act action, e *event, answer []byte) (outdated bool)
 		switch p := recover().(type) {
 		case nil:
 		case string: // the replica refuses to break a rule
-			detail := fmt.Sprintf("%q%s of %s, for the event %q\nanswer: %s", act.Op, act.source(), a.child.name, e.Event, excerpt(answer))
+			detail := fmt.Sprintf("%q%s of %s, for the event %q\nanswer: %s", act.Op, act.source(), a.child.name, e.Event, a.child.excerpt(answer))
 			panic(&replicated.Failure{Problem: p, Detail: detail})
 		default:
 			panic(p)

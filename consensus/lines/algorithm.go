@@ -169,7 +169,7 @@ func (a *algorithm) step() {
 		a.refuse(line, err)
 	}
 	if answer.Error != nil {
-		panic(&replicated.Failure{Problem: a.child.name + " reports an error", Detail: endOfError(*answer.Error)})
+		panic(&replicated.Failure{Problem: a.child.name + " reports an error", Detail: a.child.endOfError(*answer.Error)})
 	}
 	for i, actions := range answer.Do {
 		outdated := false
@@ -184,9 +184,9 @@ func (a *algorithm) step() {
 }
 
 // endOfError shortens a program's error. It keeps the end, where a traceback names the exception.
-func endOfError(text string) string {
+func (c *child) endOfError(text string) string {
 	const maxBytes = 8 << 10
-	text = strings.TrimSpace(text)
+	text = strings.TrimSpace(c.redact(text))
 	return text[max(len(text)-maxBytes, 0):]
 }
 

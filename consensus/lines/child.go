@@ -12,7 +12,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/consensus/internal/program"
@@ -30,6 +32,8 @@ const (
 	watchInterval = 250 * time.Millisecond
 	// exitWait is how long a program may take to exit once its input or its output is closed.
 	exitWait = time.Second
+	// maxStderrBytes is how much of stderr is held back or remembered, so that a secret in it stays whole.
+	maxStderrBytes = 128 << 10
 )
 
 var errClosed = errors.New("the program was stopped")
@@ -41,6 +45,8 @@ type child struct {
 	in     *os.File
 	stderr *lastLine
 	exited chan struct{}
+	redact func(string) string
+	abort  <-chan struct{}
 
 	slots   chan struct{} // holds a token for each open request
 	writing sync.Mutex
@@ -83,13 +89,19 @@ func startChild(cfg Config) (*child, error) {
 		return nil, errors.Join(err, in.Close())
 	}
 	defer stdout.Close()
+	redact := cfg.Redact
+	if redact == nil {
+		redact = func(text string) string { return text }
+	}
 	c := &child{
-		name: filepath.Base(cfg.Path), in: in, stderr: &lastLine{to: cfg.Stderr}, exited: make(chan struct{}),
+		name: filepath.Base(cfg.Path), in: in, stderr: &lastLine{to: cfg.Stderr, redact: cfg.Redact}, exited: make(chan struct{}),
+		redact: redact, abort: cfg.Abort,
 		slots: make(chan struct{}, maxOpen), open: map[uint64]*openRequest{}, failed: make(chan struct{}),
 	}
 	c.cmd = &exec.Cmd{
 		Path: cfg.Path, Args: append([]string{cfg.Path}, cfg.Args...), Env: cfg.Env,
 		Stdin: stdin, Stdout: stdout, Stderr: c.stderr, WaitDelay: exitWait / 2,
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: cfg.OwnGroup},
 	}
 	if err := c.cmd.Start(); err != nil {
 		if f := program.Refused(cfg.Path); f != nil {
@@ -99,6 +111,9 @@ func startChild(cfg Config) (*child, error) {
 	}
 	go func() {
 		_ = c.cmd.Wait() // the result is in ProcessState
+		// A launcher may have ended before what it has started.
+		c.kill()
+		c.stderr.flush()
 		close(c.exited)
 		// A process that the program has started may keep the pipe open. The deadline still lets the last answers in.
 		_ = out.SetReadDeadline(time.Now().Add(watchInterval)) // fails if the reader has finished
@@ -170,7 +185,7 @@ func (c *child) read(out io.Reader) error {
 	}
 	select {
 	case <-c.exited:
-		return fmt.Errorf("%s has ended (%s)%s", c.name, c.cmd.ProcessState, c.stderr.said())
+		return fmt.Errorf("%s has ended (%s)%s", c.name, c.cmd.ProcessState, c.lastWords())
 	case <-time.After(exitWait):
 		return fmt.Errorf("%s has closed its stdout, which carries its answers", c.name)
 	}
@@ -187,7 +202,7 @@ func (c *child) take(line []byte) error {
 	delete(c.open, n)
 	c.mu.Unlock()
 	if open == nil {
-		return fmt.Errorf("%s printed an answer whose n is not that of an open request: %s", c.name, excerpt(line))
+		return fmt.Errorf("%s printed an answer whose n is not that of an open request: %s", c.name, c.excerpt(line))
 	}
 	open.answer <- bytes.Clone(line)
 	<-c.slots
@@ -199,13 +214,14 @@ func (c *child) skip(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
 	}
+	stray := c.excerpt(line)
 	c.mu.Lock()
-	c.stray = excerpt(line)
+	c.stray = stray
 	c.strays++
 	logged := c.strays <= maxStrayLogged
 	c.mu.Unlock()
 	if logged {
-		slog.Warn("the program printed a line that is no answer; print to stderr instead", "program", c.name, "line", excerpt(line))
+		slog.Warn("the program printed a line that is no answer; print to stderr instead", "program", c.name, "line", stray)
 	}
 }
 
@@ -216,6 +232,9 @@ func (c *child) watch() {
 		select {
 		case <-c.failed:
 			return
+		case <-c.abort:
+			c.fail(errClosed)
+			c.kill()
 		case <-ticker.C:
 			if err := c.overdue(); err != nil {
 				c.fail(err)
@@ -249,27 +268,55 @@ func (c *child) fail(why error) {
 		close(c.failed)
 		_ = c.in.Close()
 		if !errors.Is(why, errClosed) {
-			_ = c.cmd.Process.Kill() // fails only if it has ended
+			c.kill()
 		}
 	})
+}
+
+// kill kills the process, and its group if it has its own.
+func (c *child) kill() {
+	select {
+	case <-c.exited: // its id may be another process's by now
+		return
+	default:
+	}
+	if c.cmd.SysProcAttr.Setpgid {
+		_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL) // fails if the group is empty
+	}
+	_ = c.cmd.Process.Kill() // fails only if it has ended
 }
 
 // close closes the program's input, and kills it unless it exits soon.
 func (c *child) close() {
 	c.fail(errClosed)
-	for range 2 {
-		select {
-		case <-c.exited:
-			return
-		case <-time.After(exitWait):
-			_ = c.cmd.Process.Kill() // fails only if it has ended
-		}
+	select {
+	case <-c.exited:
+	case <-c.abort:
+	case <-time.After(exitWait):
 	}
+	c.kill()
+	select {
+	case <-c.exited:
+	case <-time.After(exitWait):
+	}
+}
+
+// lastWords continues a sentence with the last line of stderr, if there is one.
+func (c *child) lastWords() string {
+	text := strings.TrimSpace(c.redact(c.stderr.tail()))
+	if text == "" {
+		return ""
+	}
+	text = text[max(strings.LastIndexByte(text, '\n')+1, len(text)-excerptBytes):]
+	return " after printing: " + strings.ToValidUTF8(text, "?")
 }
 
 // lastLine passes the program's stderr on, and remembers its end, where interpreters say why they exit.
 type lastLine struct {
-	to io.Writer
+	to     io.Writer
+	redact func(string) string // may be nil
+
+	held []byte // an unfinished line, which may end within a secret
 
 	mu  sync.Mutex
 	end []byte
@@ -279,19 +326,36 @@ type lastLine struct {
 func (l *lastLine) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	l.end = append(l.end, p...)
-	l.end = l.end[max(len(l.end)-excerptBytes, 0):]
+	l.end = l.end[max(len(l.end)-maxStderrBytes, 0):]
 	l.mu.Unlock()
-	_, _ = l.to.Write(p) // a log that fails must not break the program's pipe
+
+	l.held = append(l.held, p...)
+	if l.redact == nil || len(l.held) > maxStderrBytes {
+		l.flush()
+	} else {
+		l.pass(bytes.LastIndexByte(l.held, '\n') + 1)
+	}
 	return len(p), nil
 }
 
-// said continues a sentence with the last line, if there is one.
-func (l *lastLine) said() string {
+// flush passes on all that is held back. It must not run beside Write.
+func (l *lastLine) flush() { l.pass(len(l.held)) }
+
+// pass passes on the first n bytes that are held back.
+func (l *lastLine) pass(n int) {
+	if n == 0 {
+		return
+	}
+	text := string(l.held[:n])
+	l.held = l.held[n:]
+	if l.redact != nil {
+		text = l.redact(text)
+	}
+	_, _ = io.WriteString(l.to, text) // a log that fails must not break the program's pipe
+}
+
+func (l *lastLine) tail() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	text := bytes.TrimSpace(l.end)
-	if len(text) == 0 {
-		return ""
-	}
-	return " after printing: " + excerpt(text[bytes.LastIndexByte(text, '\n')+1:])
+	return string(l.end)
 }

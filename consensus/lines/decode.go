@@ -15,9 +15,11 @@ import (
 // excerptBytes is how much of a line a message quotes.
 const excerptBytes = 500
 
-func excerpt(line []byte) string {
-	text := strings.ToValidUTF8(string(line[:min(len(line), excerptBytes)]), "?")
-	if len(line) > excerptBytes {
+// excerpt returns the start of a line. It redacts first, because half a secret would not be recognized.
+func (c *child) excerpt(line []byte) string {
+	whole := c.redact(string(line))
+	text := strings.ToValidUTF8(whole[:min(len(whole), excerptBytes)], "?")
+	if len(whole) > excerptBytes {
 		return text + "…"
 	}
 	return text
@@ -101,6 +103,9 @@ type field struct {
 	present bool
 }
 
+// isGiven reports whether a member of any type is present. As for all others, null counts as missing.
+func isGiven(v jsontext.Value) bool { return v != nil && v.Kind() != 'n' }
+
 // checkFields returns an error unless an object has all required fields, and of the others only optional ones.
 func checkFields(all []field, required, optional []string) error {
 	for _, f := range all {
@@ -117,5 +122,5 @@ func checkFields(all []field, required, optional []string) error {
 
 // mistake describes a wrong answer, and quotes it.
 func (c *child) mistake(request string, line []byte, what error) error {
-	return fmt.Errorf("%s gave a wrong answer to %s: %w; it printed: %s", c.name, request, what, excerpt(line))
+	return fmt.Errorf("%s gave a wrong answer to %s: %w; it printed: %s", c.name, request, what, c.excerpt(line))
 }

@@ -80,6 +80,15 @@ func TestWrongHelloIsExplained(t *testing.T) {
 	}
 }
 
+func TestNullCountsAsMissing(t *testing.T) {
+	if err := new(stepAnswer).read([]byte(`{"n":2,"error":null,"do":[[{"op":"campaign","body":null,"peer":null}]]}`), 1); err != nil {
+		t.Error(err)
+	}
+	start(t, shell(algorithmHello+`,"options":[{"name":"x","type":"secret","default":null,"choices":null}]`, ":"))
+	_, err := Start(t.Context(), shell(algorithmHello+`,"options":[{"name":"x","type":"boolean","default":null}]`, ":"))
+	wantError(t, err, `"x" needs the field "default"`)
+}
+
 func TestProgramThatCannotStartIsExplained(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "raft.py")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"), 0o600); err != nil {
@@ -118,6 +127,8 @@ func TestMisbehavingAlgorithmIsReportedWithoutOurStack(t *testing.T) {
 		"unknown action":  {`answer '"do":[[{"op":"jump","line":12}]]'`, []string{`/do/0/0 in line 12: "op" is "jump"`}},
 		"misspelt field":  {`answer '"do":[[{"op":"commit","idx":1}]]'`, []string{"/do/0/0/idx is an unknown field", `{"op":"commit","idx":1}`}},
 		"null field":      {`answer '"do":[[{"op":"commit","index":null}]]'`, []string{`"commit" needs the field "index"`}},
+		"null body":       {`answer '"do":[[{"op":"send","peer":2,"body":null}]]'`, []string{`"send" needs the field "body"`}},
+		"future round":    {`answer '"do":[[{"op":"confirm","round":9,"line":41}]]'`, []string{"rule R1", "confirms round 9", `"confirm" in line 41 of sh`}},
 		"foreign field":   {`answer '"do":[[{"op":"campaign","term":1}]]'`, []string{`"campaign" has no field "term"`}},
 		"negative number": {`answer '"do":[[{"op":"commit","index":-1}]]'`, []string{"/do/0/0/index must be a whole number"}},
 		"large body":      {`answer "$(printf '"do":[[{"op":"send","peer":2,"body":"%070000d"}]]' 0)"`, []string{"more than 64 KiB"}},

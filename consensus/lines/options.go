@@ -130,12 +130,12 @@ func (o option) number() (n int64, _ error) {
 }
 
 func (o option) has(required, optional []string) error {
-	fields := []field{{"default", o.Default != nil}, {"min", o.Min != nil}, {"max", o.Max != nil}, {"choices", o.Choices != nil}}
+	fields := []field{{"default", isGiven(o.Default)}, {"min", o.Min != nil}, {"max", o.Max != nil}, {"choices", o.Choices != nil}}
 	return checkFields(fields, required, optional)
 }
 
 func (o option) readDefault(into any) error {
-	if o.Default.Kind() == 'n' || decode(o.Default, into) != nil {
+	if decode(o.Default, into) != nil {
 		return fmt.Errorf("needs a default that is %s", describe(reflect.TypeOf(into)))
 	}
 	return nil

@@ -52,6 +52,13 @@ type Config struct {
 	Stderr io.Writer
 	// Patience, if set, replaces the limits for its answers.
 	Patience time.Duration
+	// Redact, if set, removes secrets from its stderr, and from its lines before a message quotes and shortens them.
+	Redact func(string) string
+	// OwnGroup runs it in a process group of its own, which is killed with it. A terminal's signals then no longer reach
+	// it, so set Abort too. A bridge needs neither, because its host ends all that it has started.
+	OwnGroup bool
+	// Abort, when closed, kills it at once. It may be nil.
+	Abort <-chan struct{}
 }
 
 // Program is a running program that has introduced itself. Its methods may be called concurrently.
@@ -121,7 +128,7 @@ func (h *hello) accept(c *child, line []byte) error {
 		Error string `json:"error"`
 	}
 	if json.Unmarshal(line, &failed) == nil && failed.Error != "" {
-		return fmt.Errorf("%s reports an error at hello:\n%s", c.name, endOfError(failed.Error))
+		return fmt.Errorf("%s reports an error at hello:\n%s", c.name, c.endOfError(failed.Error))
 	}
 	if err := h.read(line); err != nil {
 		return c.mistake("hello", line, err)

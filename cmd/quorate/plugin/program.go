@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/lines"
 )
 
@@ -20,38 +22,65 @@ const simulatedPatience = 10 * time.Second
 // testers names the command that tests each kind of program.
 var testers = map[string]string{lines.KindAlgorithm: "simulate", lines.KindStore: "test-store"}
 
-// startProgram starts the program of a command that talks to it without a bridge process, and returns its options.
-// The caller must close it.
-func startProgram(cmd *cobra.Command, args []string, flags *catalog.Flags, kind string) (*lines.Program, json.RawMessage, error) {
+// tested is a program that a command talks to without a bridge process.
+type tested struct {
+	*lines.Program
+	options json.RawMessage
+	secrets host.Secrets
+	// redact must be applied to all output that may quote the program.
+	redact func(string) string
+}
+
+// withProgram starts the program that a command names, calls test, and ends the program with all that it has started.
+func withProgram(cmd *cobra.Command, args []string, flags *catalog.Flags, kind string, test func(context.Context, tested) error) error {
 	launch, err := flags.Single(cmd, args)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	if launch.IsBuiltIn() {
-		return nil, nil, cli.Usagef("%s is built in; give the path of a program that speaks lines of JSON, such as ./raft.py", launch.Backend)
+		return cli.Usagef("%s is built in; give the path of a program that speaks lines of JSON, such as ./raft.py", launch.Backend)
 	}
 	spec, err := launch.Spec()
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	if _, err := checkedSum(spec.Path, spec.SHA256); err != nil {
-		return nil, nil, err
+		return err
 	}
-	cfg := lines.Config{Path: spec.Path, Args: spec.Args, Env: spec.Environment(), Stderr: cmd.ErrOrStderr()}
+	ctx, stop := cli.UntilHangup(cmd.Context())
+	defer stop()
+	redactor := host.NewRedactor(spec.Start.Options, spec.Env)
+	cfg := lines.Config{
+		Path: spec.Path, Args: spec.Args, Env: spec.Environment(), Stderr: cmd.ErrOrStderr(),
+		Redact: redactor.Redact, OwnGroup: true, Abort: ctx.Done(),
+	}
 	if kind == lines.KindAlgorithm {
 		cfg.Patience = simulatedPatience
 	}
 	limit := spec.Supervision.StartTimeout
 	late := fmt.Errorf("%s did not answer the request hello within %s; end each answer with a newline, and flush it", launch.Backend, limit)
-	ctx, cancel := context.WithTimeoutCause(cmd.Context(), limit, late)
+	starting, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()
-	program, err := lines.Start(ctx, cfg)
+	program, err := lines.Start(starting, cfg)
 	if err != nil {
-		return nil, nil, cmp.Or(context.Cause(ctx), err)
+		return redacted(cmp.Or(context.Cause(starting), err), redactor)
 	}
+	defer program.Close()
 	if other := program.Kind(); other != kind {
-		program.Close()
-		return nil, nil, cli.Usagef("%s is of the kind %s; test it with \"quorate plugin %s\"", launch.Backend, other, testers[other])
+		return cli.Usagef("%s is of the kind %s; test it with \"quorate plugin %s\"", launch.Backend, other, testers[other])
 	}
-	return program, spec.Start.Options, nil
+	secrets := host.SecretsOf(program.Backend().Describe().ConfigSchema)
+	redactor.Learn(secrets)
+	return redacted(test(ctx, tested{Program: program, options: spec.Start.Options, secrets: secrets, redact: redactor.Redact}), redactor)
+}
+
+// redacted returns err, or its text without the secrets if it has any.
+func redacted(err error, redactor *host.Redactor) error {
+	if err == nil {
+		return nil
+	}
+	if text := redactor.Redact(err.Error()); text != err.Error() {
+		return errors.New(text)
+	}
+	return err
 }

@@ -1,15 +1,16 @@
 package plugin
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/lines"
 	"github.com/quorate/quorate/consensus/sdk/replicated/simulation"
 )
@@ -39,31 +40,30 @@ gives the same verdict on every machine. An algorithm in Go is simulated by its 
 		if !(req.Effort > 0) {
 			return cli.Usagef("--effort is %v, but must be positive", req.Effort)
 		}
-		program, options, err := startProgram(cmd, args, &flags, lines.KindAlgorithm)
-		if err != nil {
-			return err
-		}
-		defer program.Close()
-		shown, err := flags.Words(host.SecretsOf(program.Backend().Describe().ConfigSchema))
-		if err != nil {
-			return err
-		}
-		words := append([]string{"quorate", "plugin", "simulate", flags.Given.Backend}, shown...)
-		req.Repeat = strings.Join(catalog.ShellWords(words), " ") + " --replay="
-		req.Log, req.Notices = cmd.ErrOrStderr(), cmd.ErrOrStderr()
-
-		out := cmd.OutOrStdout()
-		fmt.Fprintf(out, "simulating %s\n", program.Name())
-		summary, err := simulation.Simulate(cmd.Context(), simulation.Config{New: program.Backend, Options: options}, req)
-		if report, ok := errors.AsType[simulation.Report](err); ok {
-			fmt.Fprintln(out, report)
-			return cli.Exit(cli.ExitFailure, nil)
-		}
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintln(out, summary)
-		return err
+		return withProgram(cmd, args, &flags, lines.KindAlgorithm, func(ctx context.Context, p tested) error {
+			shown, err := flags.Words(p.secrets)
+			if err != nil {
+				return err
+			}
+			words := append([]string{"quorate", "plugin", "simulate", flags.Given.Backend}, shown...)
+			req.Repeat = strings.Join(catalog.ShellWords(words), " ") + " --replay="
+			req.Log, req.Notices = cmd.ErrOrStderr(), cmd.ErrOrStderr()
+			return simulate(ctx, p, req, cmd.OutOrStdout())
+		})
 	}
 	return cmd
+}
+
+func simulate(ctx context.Context, p tested, req simulation.Request, out io.Writer) error {
+	fmt.Fprintf(out, "simulating %s\n", p.Name())
+	summary, err := simulation.Simulate(ctx, simulation.Config{New: p.Backend, Options: p.options}, req)
+	if report, ok := errors.AsType[simulation.Report](err); ok {
+		fmt.Fprintln(out, p.redact(string(report)))
+		return cli.Exit(cli.ExitFailure, nil)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(out, summary)
+	return err
 }

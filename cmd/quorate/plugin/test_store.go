@@ -2,7 +2,9 @@ package plugin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -27,30 +29,31 @@ durable. A driver in Go is checked by its go test.`,
 	}
 	flags.RegisterSettings(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		program, options, err := startProgram(cmd, args, &flags, lines.KindStore)
-		if err != nil {
-			return err
-		}
-		defer program.Close()
-		out, broken := cmd.OutOrStdout(), false
-		err = storetest.Check(cmd.Context(), program.Driver(), cmp.Or(string(options), "{}"), func(r storetest.Result) {
-			switch {
-			case r.Err == nil:
-				fmt.Fprintf(out, "ok       %s\n", r.Promise)
-			case r.Skipped:
-				fmt.Fprintf(out, "skipped  %s: %v\n", r.Promise, r.Err)
-			default:
-				broken = true
-				fmt.Fprintf(out, "FAILED   %s: %v\n", r.Promise, r.Err)
-			}
-			for _, note := range r.Notes {
-				fmt.Fprintf(out, "         %s\n", note)
-			}
+		return withProgram(cmd, args, &flags, lines.KindStore, func(ctx context.Context, p tested) error {
+			return testStore(ctx, p, cmd.OutOrStdout())
 		})
-		if err == nil && broken {
-			return cli.Exit(cli.ExitFailure, nil)
-		}
-		return err
 	}
 	return cmd
+}
+
+func testStore(ctx context.Context, p tested, out io.Writer) error {
+	broken := false
+	err := storetest.Check(ctx, p.Driver(), cmp.Or(string(p.options), "{}"), func(r storetest.Result) {
+		switch {
+		case r.Err == nil:
+			fmt.Fprintf(out, "ok       %s\n", r.Promise)
+		case r.Skipped:
+			fmt.Fprintf(out, "skipped  %s: %s\n", r.Promise, p.redact(r.Err.Error()))
+		default:
+			broken = true
+			fmt.Fprintf(out, "FAILED   %s: %s\n", r.Promise, p.redact(r.Err.Error()))
+		}
+		for _, note := range r.Notes {
+			fmt.Fprintf(out, "         %s\n", p.redact(note))
+		}
+	})
+	if err == nil && broken {
+		return cli.Exit(cli.ExitFailure, nil)
+	}
+	return err
 }

@@ -85,6 +85,14 @@ func (g *Guard) call(ctx context.Context, method string, request, reply any, con
 	return nil
 }
 
+// Learn replaces what was presumed by the secrets that schema marks in options. It is for a plugin without a connection.
+func (g *Guard) Learn(schema Schema, options []byte) {
+	g.mu.Lock()
+	g.schema = schema
+	g.mu.Unlock()
+	g.resolve(options) // the plugin's user reports a file that cannot be read
+}
+
 func (g *Guard) resolve(options []byte) ([]byte, []consensus.Diagnostic) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
