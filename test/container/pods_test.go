@@ -72,8 +72,8 @@ func (k *kubernetes) awaitRollout() {
 // uninstall removes the release and its pods. The claims stay.
 func (k *kubernetes) uninstall() {
 	k.t.Helper()
-	k.run("helm uninstall quorate --cascade=foreground --wait")
-	k.await(`test -z "$(kubectl get pods -l app.kubernetes.io/name=quorate -o name)"`)
+	k.run("helm uninstall quorate --cascade=foreground") // its own --wait sometimes fails at once, while the pods terminate
+	k.await(`test -z "$(kubectl get pods,statefulsets -l app.kubernetes.io/name=quorate -o name)"`)
 }
 
 // pod returns a client that runs in a pod.
