@@ -22,10 +22,11 @@ import (
 //
 //test:long
 func TestClientsOutlastFullStops(t *testing.T) {
-	if site == nil {
-		t.Skipf("SKIPPED, and so not tested: clients during full stops: %v", noSite)
-	}
-	s := newScene(t, "etcd-raft")
+	onEachBackend(t, outlastFullStops)
+}
+
+func outlastFullStops(t *testing.T, backend string) {
+	s := newScene(t, backend)
 	for stop := 1; stop <= 20; stop++ {
 		passed := t.Run(fmt.Sprint(stop), func(t *testing.T) {
 			ctx := within(t, 2*time.Minute)
