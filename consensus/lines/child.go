@@ -32,8 +32,6 @@ const (
 	watchInterval = 250 * time.Millisecond
 	// exitWait is how long a program may take to exit once its input or its output is closed.
 	exitWait = time.Second
-	// maxStderrBytes is how much of stderr is held back or remembered, so that a secret in it stays whole.
-	maxStderrBytes = 128 << 10
 )
 
 var errClosed = errors.New("the program was stopped")
@@ -309,53 +307,4 @@ func (c *child) lastWords() string {
 	}
 	text = text[max(strings.LastIndexByte(text, '\n')+1, len(text)-excerptBytes):]
 	return " after printing: " + strings.ToValidUTF8(text, "?")
-}
-
-// lastLine passes the program's stderr on, and remembers its end, where interpreters say why they exit.
-type lastLine struct {
-	to     io.Writer
-	redact func(string) string // may be nil
-
-	held []byte // an unfinished line, which may end within a secret
-
-	mu  sync.Mutex
-	end []byte
-}
-
-// Write implements io.Writer.
-func (l *lastLine) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	l.end = append(l.end, p...)
-	l.end = l.end[max(len(l.end)-maxStderrBytes, 0):]
-	l.mu.Unlock()
-
-	l.held = append(l.held, p...)
-	if l.redact == nil || len(l.held) > maxStderrBytes {
-		l.flush()
-	} else {
-		l.pass(bytes.LastIndexByte(l.held, '\n') + 1)
-	}
-	return len(p), nil
-}
-
-// flush passes on all that is held back. It must not run beside Write.
-func (l *lastLine) flush() { l.pass(len(l.held)) }
-
-// pass passes on the first n bytes that are held back.
-func (l *lastLine) pass(n int) {
-	if n == 0 {
-		return
-	}
-	text := string(l.held[:n])
-	l.held = l.held[n:]
-	if l.redact != nil {
-		text = l.redact(text)
-	}
-	_, _ = io.WriteString(l.to, text) // a log that fails must not break the program's pipe
-}
-
-func (l *lastLine) tail() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.end)
 }
