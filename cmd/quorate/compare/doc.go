@@ -15,6 +15,7 @@
 //	contender.go   a backend: its name and how to run it
 //	abilities.go   what a backend can do, and its conformance level
 //	compare.go     rounds, their time limit, and which samples are kept
+//	warnings.go    the caveats that apply to the figures
 //	workload.go    the size and rates of records, and their partitions
 //	schedule.go    what a round measures, and when a run ends
 //	progress.go    how far a run is, and whether it has enough rounds
