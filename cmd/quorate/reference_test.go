@@ -108,7 +108,7 @@ func referencePages(root *cobra.Command) map[string]string {
 	pages := map[string]string{}
 	index := "# Commands\n\n" + referenceNote + "One executable, `quorate`, runs a node and has all the tools. " +
 		"These pages have the same text as `quorate COMMAND --help`.\n" +
-		"See also the " + connectionLink + ", the forms of [times, sizes and addresses](../../operations/values.md), and the [exit codes](../../operations/service.md#exit-codes).\n\n" +
+		"See also the " + connectionLink + ", the forms of [times, sizes and addresses](../../operations/everyday.md#times-sizes-and-addresses), and the [exit codes](../../operations/service.md#exit-codes).\n\n" +
 		"| command | purpose |\n|---|---|\n"
 	for _, top := range root.Commands() {
 		if !top.IsAvailableCommand() {

@@ -267,7 +267,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} knows of a stopped {{ $labels.log }} log, whose replicas differ"
-          action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/stopped-log.md.
+          action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/repair.md.
       - alert: QuorateRecordsDamaged
         expr: sum by (cluster, namespace, service, job, instance) (quorate_log_damaged_ranges) > 0
         for: 5m

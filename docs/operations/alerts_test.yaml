@@ -356,7 +356,7 @@ tests:
           - exp_labels: {severity: page, instance: a, log: loglet}
             exp_annotations:
               summary: a knows of a stopped loglet log, whose replicas differ
-              action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/stopped-log.md.
+              action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/repair.md.
   - name: one node repairs its damage, and another cannot
     interval: 1m
     input_series:

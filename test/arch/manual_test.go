@@ -67,23 +67,24 @@ func trimmedLines(text string) (lines []string) {
 	return lines
 }
 
-// Readers search the page for the message that they got, so each must still be in the code.
+// Readers search these pages for the message that they got, so each must still be in the code.
 func TestTroubleshootingQuotesRealMessages(t *testing.T) {
-	const name = "docs/troubleshooting.md"
 	var code strings.Builder
 	for _, text := range filesBelow(t, ".go", "cmd", "consensus", "core") {
 		code.WriteString(text)
 	}
 	joined := regexp.MustCompile(`"\s*\+\s*"`).ReplaceAllString(code.String(), "")
-	cells := firstCell.FindAllStringSubmatch(filesBelow(t, ".md", name)[name], -1)
-	if len(cells) == 0 {
-		t.Fatalf("found no message in %s", name)
-	}
-	for _, cell := range cells {
-		for _, message := range quotedInCell.FindAllStringSubmatch(cell[1], -1) {
-			for part := range strings.SplitSeq(message[1], "…") {
-				if !strings.Contains(joined, strings.TrimSpace(part)) {
-					t.Errorf("%s quotes %q, which no message has", name, part)
+	for name, page := range filesBelow(t, ".md", "docs/troubleshooting.md", "docs/operations/repair.md") {
+		cells := firstCell.FindAllStringSubmatch(page, -1)
+		if len(cells) == 0 {
+			t.Fatalf("found no message in %s", name)
+		}
+		for _, cell := range cells {
+			for _, message := range quotedInCell.FindAllStringSubmatch(cell[1], -1) {
+				for part := range strings.SplitSeq(message[1], "…") {
+					if !strings.Contains(joined, strings.TrimSpace(part)) {
+						t.Errorf("%s quotes %q, which no message has", name, part)
+					}
 				}
 			}
 		}

@@ -42,14 +42,15 @@ var backupSteps = []struct {
 	}},
 }
 
-// TestBackupPage runs the page's shell blocks in one shell, and compares the output that they show. A random loopback
-// address replaces 127.0.0.1, so that the standard ports are free.
+// TestBackupPage runs the shell blocks of "Restore an archive" in one shell, and compares the output that they show. A random
+// loopback address replaces 127.0.0.1, so that the standard ports are free.
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
 func TestBackupPage(t *testing.T) {
-	const page = "docs/operations/offline-restore.md"
-	blocks := examples.Blocks(page, read(t, filepath.Join(repository, page)))
+	const page = "docs/operations/repair.md"
+	_, section, _ := strings.Cut(read(t, filepath.Join(repository, page)), "\n## Restore an archive\n") // test/cluster follows the sections above
+	blocks := examples.Blocks(page, section)
 	if len(blocks) != len(backupSteps) {
 		t.Fatalf("the page has %d shell blocks, but there are checks for %d", len(blocks), len(backupSteps))
 	}

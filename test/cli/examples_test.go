@@ -24,10 +24,8 @@ const repository = "../.."
 
 // followedPages names, for each page, the test that reads its commands from the page and runs them.
 var followedPages = map[string]string{
-	"docs/operations/offline-restore.md":  "test/cli/backup_test.go",
 	"docs/operations/containers.md":       "test/container/manual_test.go",
-	"docs/operations/lost-backend.md":     "test/cluster/lost_backend_page_test.go",
-	"docs/operations/stopped-log.md":      "test/cluster/stopped_log_test.go",
+	"docs/operations/repair.md":           "test/cli/backup_test.go", // and two tests in test/cluster, each for its sections
 	"docs/operations/two-sites.md":        "test/cluster/two_sites_test.go",
 	"docs/plugins/tutorial.md":            "test/thirdparty/tutorial_test.go",
 	"docs/plugins/tutorial-postgresql.md": "test/thirdparty/tutorial_test.go",
@@ -37,9 +35,7 @@ var followedPages = map[string]string{
 // comparedPages lists the pages whose output is compared by their test in followedPages, or by the one in the comment.
 var comparedPages = []string{
 	"docs/operations/clients.md", // test/compat/telemetry_test.go
-	"docs/operations/lost-backend.md",
-	"docs/operations/offline-restore.md",
-	"docs/operations/stopped-log.md",
+	"docs/operations/repair.md",
 	"docs/operations/two-sites.md",
 	"docs/plugins/simulation.md", // test/planted/planted_test.go
 	"docs/plugins/tutorial.md",

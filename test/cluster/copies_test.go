@@ -102,7 +102,7 @@ func (c tally) wantUnharmed(ctx context.Context) {
 	}
 }
 
-// Follows "A staging cluster" in offline-restore.md, at first without the restore.
+// Follows "A staging cluster" in repair.md, at first without the restore.
 //
 //test:long
 func TestCopiedClusterStopsUntilItIsRestored(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-const lostBackendPage = "../../docs/operations/lost-backend.md"
+const lostBackendPage = "../../docs/operations/repair.md"
 
 // followLostBackendPage runs the page's commands for machines on a stopped cluster, and starts it. replace has pairs of a
 // name on the page and the one in the cluster.
@@ -26,7 +26,8 @@ func followLostBackendPage(ctx context.Context, t *testing.T, c *lab.Cluster, re
 	t.Helper()
 	content, err := os.ReadFile(lostBackendPage)
 	must.NoError(t, err)
-	onMachines, _, _ := strings.Cut(string(content), "## With the Helm chart") // test/container follows the rest
+	_, onMachines, _ := strings.Cut(string(content), "\n## Leave a backend\n")
+	onMachines, _, _ = strings.Cut(onMachines, "\n### With the Helm chart\n") // test/container follows that
 	blocks := examples.Blocks(lostBackendPage, strings.NewReplacer(replace...).Replace(onMachines))
 	if len(blocks) != 3 {
 		t.Fatalf("%s has %d blocks of commands for machines, and the test follows 3", lostBackendPage, len(blocks))

@@ -164,7 +164,7 @@ func eraseBackend(t *testing.T, c *lab.Cluster, name string) {
 	}
 }
 
-// A plugin fails permanently under load. The operator reads the messages, and follows docs/operations/lost-backend.md.
+// A plugin fails permanently under load. The operator reads the messages, and follows docs/operations/repair.md.
 //
 //test:gate /crash$
 //test:long /(crash_and_erase|hang|forget|uninstall)

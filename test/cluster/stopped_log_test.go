@@ -29,7 +29,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-const stoppedLogPage = "../../docs/operations/stopped-log.md"
+const stoppedLogPage = "../../docs/operations/repair.md"
 
 // deceived is a cluster with a backend that can be told to lie to one node.
 type deceived struct {
@@ -141,8 +141,8 @@ func (d *deceived) page(section string, count int) []examples.Block {
 	d.Helper()
 	content, err := os.ReadFile(stoppedLogPage)
 	must.NoError(d.T, err)
-	_, text, _ := strings.Cut(string(content), "\n## "+section+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
+	_, text, _ := strings.Cut(string(content), "## "+section+"\n")
+	text, _, _ = strings.Cut(text, "\n##")
 	blocks := examples.Blocks(stoppedLogPage, text)
 	if len(blocks) != count {
 		d.Fatalf("%q in %s has %d blocks of commands, and the test follows %d", section, stoppedLogPage, len(blocks), count)
@@ -194,7 +194,7 @@ func (d *deceived) onEveryNode(ctx context.Context, commands string) {
 
 // restore follows the page from the stopped nodes to a healthy cluster.
 func (d *deceived) restore(ctx context.Context, file string) {
-	blocks := d.page("The metadata log", 3)
+	blocks := d.page("A stopped metadata log", 3)
 	d.onEveryNode(ctx, strings.ReplaceAll(blocks[1].Script, "node1.qa", file))
 	must.NoError(d.T, d.c.Start(ctx))
 	d.run(ctx, blocks[2].Script)
@@ -203,7 +203,7 @@ func (d *deceived) restore(ctx context.Context, file string) {
 // wantUnhealthy runs the page's first command, and returns its output.
 func (d *deceived) wantUnhealthy(ctx context.Context, texts ...string) string {
 	d.Helper()
-	out, err := d.shell(ctx, d.page("What you see", 1)[0].Script)
+	out, err := d.shell(ctx, d.page("A stopped log", 1)[0].Script)
 	words := strings.Join(strings.Fields(out), " ")
 	for _, text := range append(texts, "logs-agree") {
 		if err == nil || !strings.Contains(words, text) {
@@ -244,7 +244,7 @@ func stopAndRestoreMetadata(t *testing.T, d *deceived) {
 	d.awaitMetric(ctx, `quorate_stopped_logs{log="metadata"}`, "1")
 	cancel()
 	out := d.wantUnhealthy(ctx, fmt.Sprintf("the metadata log is stopped: the replicas of backend liar differ at index %d. Broker %d reports", index, victim.ID))
-	d.wantShown(d.page("What you see", 1)[0], out, "my-raft", d.liar.name)
+	d.wantShown(d.page("A stopped log", 1)[0], out, "my-raft", d.liar.name)
 
 	t.Log("partitions with a leader still work, on every replica")
 	d.produce(ctx, "orders", "while stopped")
@@ -264,7 +264,7 @@ func stopAndRestoreMetadata(t *testing.T, d *deceived) {
 	}
 
 	t.Log("the page")
-	blocks := d.page("The metadata log", 3)
+	blocks := d.page("A stopped metadata log", 3)
 	must.NoError(t, lab.Await(ctx, "the nodes to replay their logs", func(ctx context.Context) (bool, string) {
 		out, err = d.shell(ctx, blocks[0].Script)
 		return err == nil && strings.Contains(out, fmt.Sprintf("node%d.qa: cluster lab as of entry %d ", victim.ID, index-1)), out
@@ -315,7 +315,7 @@ func stopAndResumeLoglets(t *testing.T, d *deceived) {
 	must.NoError(t, c.AwaitPartitions(ctx, "without a leader", func(p lab.Partition) bool { return p.Leader < 0 }, "altered", "withheld"))
 
 	t.Log("the page")
-	blocks := d.page("A loglet", 3)
+	blocks := d.page("A stopped loglet", 3)
 	for _, topic := range []string{"altered", "withheld"} {
 		d.run(ctx, blocks[0].Script, "payments", topic)
 		must.NoError(t, lab.Await(ctx, "the members to report their logs", func(ctx context.Context) (bool, string) {
@@ -348,7 +348,7 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 		}))
 	}
 	d.liar.order(t, "")
-	d.run(ctx, d.page("The metadata log", 3)[0].Script)
+	d.run(ctx, d.page("A stopped metadata log", 3)[0].Script)
 	endNodes(ctx, t, c)
 
 	d.restore(ctx, "node1.qa")

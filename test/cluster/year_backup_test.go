@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The steps in this file follow offline-restore.md.
+// The steps in this file follow repair.md.
 
 func (y *year) backupFile() string { return filepath.Join(y.c.Dir, "metadata.qa") }
 

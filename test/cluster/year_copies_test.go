@@ -42,7 +42,7 @@ func (y *year) wantPrefix(copied, original []*kgo.Record, atLeast int64) {
 	}
 }
 
-// stage runs a copy of one node beside the cluster, as offline-restore.md describes, and deletes the tiered topic there.
+// stage runs a copy of one node beside the cluster, as repair.md describes, and deletes the tiered topic there.
 // The copy has the cluster's authority, object store and mirror.
 func (y *year) stage(ctx context.Context) {
 	const certificateID = 0 // no node has it

@@ -158,7 +158,7 @@ func withDifferences(t *testing.T, scenario string, kafka []string) []string {
 		if i := slices.Index(want, d.step+": "+d.kafka); i >= 0 {
 			want[i] = d.step + ": " + d.quorate
 		} else {
-			t.Errorf("Kafka no longer answers %q with %q; update differences and docs/compatibility.md", d.step, d.kafka)
+			t.Errorf("Kafka no longer answers %q with %q; update differences and DIFFERENCES.md", d.step, d.kafka)
 		}
 	}
 	return want
@@ -178,7 +178,7 @@ func differingLines(got, want []string) string {
 
 type difference struct{ step, kafka, quorate string }
 
-// differences are the steps of each scenario in which Quorate is meant to differ. docs/compatibility.md has the reasons.
+// differences are the steps of each scenario in which Quorate is meant to differ. DIFFERENCES.md has the reasons.
 var differences = map[string][]difference{
 	"heartbeats": {
 		{"stay in an unknown group", "GROUP_ID_NOT_FOUND", "UNKNOWN_MEMBER_ID"},

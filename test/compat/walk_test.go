@@ -26,7 +26,7 @@ var (
 )
 
 // TestRandomWalk sends the same random operations on topics, groups and share groups to Apache Kafka and to Quorate, and
-// compares every answer. A seed stops at its first difference. The operations avoid those that docs/compatibility.md lists.
+// compares every answer. A seed stops at its first difference. The operations avoid those that DIFFERENCES.md lists.
 // Seed 62395505 trims inside a batch that a share group then reads.
 //
 //test:long

@@ -46,9 +46,9 @@ func TestChartAfterLostVolumes(t *testing.T) {
 	wantIn(t, "the restored topics", k.pod(0).must(t, "topic", "list"), "orders")
 }
 
-const lostBackendPage, withTheChart = "docs/operations/lost-backend.md", "With the Helm chart"
+const lostBackendPage, withTheChart = "docs/operations/repair.md", "With the Helm chart"
 
-// Follows docs/operations/lost-backend.md, after every pod has lost its backend's logs.
+// Follows docs/operations/repair.md, after every pod has lost its backend's logs.
 //
 //test:dist
 func TestChartLeavesABackend(t *testing.T) {

@@ -78,13 +78,11 @@ nav:
               - Containers: operations/containers.md
               - Kubernetes: operations/kubernetes.md
               - Two sites: operations/two-sites.md
-              - macOS: macos.md
           - Secure:
               - A secure cluster: security.md
               - Certificates: operations/certificates.md
               - ACLs: operations/acls.md
               - Quotas: operations/quotas.md
-          - Alerts: operations/alerts.md
           - Back up and restore: operations/backup.md
           - Upgrade: operations/upgrade.md
           - Changelog: source/CHANGELOG.md
@@ -100,15 +98,12 @@ nav:
           - Wrong clocks: operations/clocks.md
           - Damaged records: operations/damage.md
           - Set-aside records: operations/aside.md
-          - A stopped log: operations/stopped-log.md
-          - A backend that has failed: operations/lost-backend.md
-          - Restore stopped nodes: operations/offline-restore.md
+          - Repair a stopped cluster: operations/repair.md
       - Reference:
           - Commands: reference/commands/
           - Connection flags: reference/connection.md
           - Config file: reference/config.md
           - Kafka settings: operations/settings.md
-          - Times, sizes and paths: operations/values.md
           - Metrics: operations/metrics.md
           - Guarantees: guarantees.md
           - Compatibility: compatibility.md
@@ -116,7 +111,6 @@ nav:
           - Plugin handshake: plugins/handshake.md
           - Plugin calls: plugins/rpc/
           - Plugin versioning: plugins/versioning.md
-          - Glossary: glossary.md
   - For contributors:
       - Overview: internals.md
       - Contributing: source/.github/CONTRIBUTING.md
@@ -125,5 +119,6 @@ nav:
       - Tests: testing.md
       - Simulation: simulation.md
       - Planted bugs: planted-bugs.md
+      - How backends are compared: compare-method.md
       - Formats: formats/
       - Decisions: adr/

@@ -11,10 +11,11 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-func blockOfThePage(t *testing.T, language string) string {
-	page, err := os.ReadFile("../../../docs/operations/backup.md")
+// schedule returns one of the files that docs/operations/backup.md offers.
+func schedule(t *testing.T, name string) string {
+	content, err := os.ReadFile("../../../docs/operations/schedules/" + name)
 	must.NoError(t, err)
-	return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(string(page))[1]
+	return string(content)
 }
 
 // wantCommand checks that a schedule's command is the wanted one, and takes its arguments.
@@ -29,7 +30,7 @@ func wantCommand(t *testing.T, words []string, want string) {
 
 // The fields are those that the Pod Security Standard "restricted" requires.
 func TestCronJobsAreRestrictedAndIndependent(t *testing.T) {
-	documents := strings.Split(blockOfThePage(t, "yaml"), "---\n")
+	documents := strings.Split(schedule(t, "cronjobs.yaml"), "---\n")
 	for i, want := range []string{"create", "prune"} {
 		var job map[string]any
 		must.NoError(t, yaml.Unmarshal([]byte(documents[i]), &job))
@@ -60,10 +61,10 @@ func TestCronJobsAreRestrictedAndIndependent(t *testing.T) {
 }
 
 func TestUnitsPruneAfterAFailure(t *testing.T) {
-	units := strings.Split(blockOfThePage(t, "ini"), "# /etc/systemd/system/")[1:]
+	units := []string{schedule(t, "quorate-backup.service"), schedule(t, "quorate-prune.service")}
 	for i, tt := range []struct{ command, lines string }{
 		{"create", `(?m)^Wants=network-online.target quorate-prune.service\nAfter=network-online.target`},
-		{"prune", `(?ms)\Aquorate-prune.service$.*^After=quorate-backup.service$`},
+		{"prune", `(?m)^After=quorate-backup.service$`},
 	} {
 		commands := regexp.MustCompile(`ExecStart=(.*)`).FindAllStringSubmatch(units[i], -1)
 		if len(commands) != 1 || !regexp.MustCompile(tt.lines).MatchString(units[i]) {

@@ -21,7 +21,7 @@ same broker after it has lost its disk.
 
 Give the replica id of a running observer to make that node a learner. A new node needs no
 command: it adds itself when it starts with cluster/join: true.`,
-		Example: `  quorate consensus add 4 --address node4:9193`,
+		Example: `  quorate consensus add 4 --address node4:7101`,
 		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := parse.Advertised(address)

@@ -15,7 +15,7 @@ func newSetAddress(nodes *adminclient.Nodes) *cobra.Command {
 		Short: "Change the address of a replica",
 		Long: `Change the address at which the other replicas reach a replica. Afterwards stop the node,
 change consensus/peer/advertise in its config file, and start it at the new address.`,
-		Example: `  quorate consensus set-address 3 node3-new:9193`,
+		Example: `  quorate consensus set-address 3 node3-new:7101`,
 		Args:    cli.Arguments(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := parse.Advertised(args[1])

@@ -35,7 +35,7 @@ Run it as the user that the node runs as. The new log gets the backend that cons
 names on all members. If they differ, it gets the one that the cluster ran last.
 
 Without --file, the cluster keeps the newest metadata on its disks. That leaves a backend that
-has failed, and needs nothing from it. See docs/operations/lost-backend.md.
+has failed, and needs nothing from it. See docs/operations/repair.md.
 
 With --file, topics, settings and quotas become what they are in the file: what was deleted
 since comes back, and what was added since goes. Users, passwords and ACLs stay as they are,

@@ -105,7 +105,7 @@ func (w *Watch) enforce(ctx context.Context) error {
 				w.cfg.Halt()
 			}
 			if !slices.Contains(announced, s) {
-				w.log.Error("log stopped: its replicas differ; see docs/operations/stopped-log.md",
+				w.log.Error("log stopped: its replicas differ; see docs/operations/repair.md",
 					"log", kindOf(s.Group), "group", uint64(s.Group), "backend", s.Backend, "index", s.Index, "found_by", s.Broker, "reason", s.Reason)
 			}
 		}

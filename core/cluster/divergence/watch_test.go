@@ -200,7 +200,7 @@ func TestObserverStopsOnlyItself(t *testing.T) {
 		restarted := c.start(4, file.DataDir)
 		c.want("for-metadata 9", restarted)
 		restarted.stop()
-		if err := os.Remove(file.path()); err != nil { // the remedy in stopped-log.md
+		if err := os.Remove(file.path()); err != nil { // the remedy in repair.md
 			c.Fatal(err)
 		}
 		c.want("", c.start(4, file.DataDir), b[1], b[2], b[3])

@@ -44,7 +44,7 @@ func Compare(surveys []Survey, chosen []int32) (*Comparison, error) {
 func (c *Comparison) Newest() (*metadata.Image, error) {
 	for _, s := range c.surveys {
 		if s.Stopped {
-			return nil, fmt.Errorf("%w: node %d has stopped the metadata log because its replicas differ, so you must choose one node's metadata.qa; see docs/operations/stopped-log.md", ErrNeedsFile, s.Node)
+			return nil, fmt.Errorf("%w: node %d has stopped the metadata log because its replicas differ, so you must choose one node's metadata.qa; see docs/operations/repair.md", ErrNeedsFile, s.Node)
 		}
 	}
 	if c.kept.image == nil {

@@ -11,7 +11,7 @@ import (
 // The advice for a backend that may never work again. Every message about one leads to the same page.
 const (
 	// LostBackendPage is the manual's procedure for leaving a backend.
-	LostBackendPage = "docs/operations/lost-backend.md"
+	LostBackendPage = "docs/operations/repair.md"
 	// RestoreAdvice names that procedure.
 	RestoreAdvice = "stop all nodes and run quorate consensus snapshot restore, as in " + LostBackendPage
 	// LeaveAdvice follows the failure of a plugin.

@@ -28,7 +28,7 @@ func clocksAgree(f Facts) (problems []string) {
 		if views[b.NodeID].LacksTime && !b.IsFenced {
 			problems = append(problems, fmt.Sprintf("broker %d deletes nothing by age until the controller has heard the clocks of most brokers: "+
 				"start those that are down, and upgrade those that run an earlier release; if they are gone, add new nodes, or else lower each topic's replicas "+
-				"with quorate topic alter --replicas, and then run quorate broker drain and quorate broker unregister for them; see docs/operations/consensus.md", b.NodeID))
+				"with quorate topic alter --replicas, and then run quorate broker drain and quorate broker unregister for them; see docs/operations/repair.md", b.NodeID))
 		}
 	}
 	return problems

@@ -28,7 +28,7 @@ func logsAgree(f Facts) (problems []string) {
 		if s.Loglet != 0 {
 			log = fmt.Sprintf("loglet %d%s", s.Loglet, topicsOn(f.Replication, s.Loglet))
 		}
-		problems = append(problems, fmt.Sprintf("%s is stopped: the replicas of backend %s differ at index %d. Broker %d reports: %s. See docs/operations/stopped-log.md",
+		problems = append(problems, fmt.Sprintf("%s is stopped: the replicas of backend %s differ at index %d. Broker %d reports: %s. See docs/operations/repair.md",
 			log, s.Backend, s.Index, s.Broker, s.Reason))
 	}
 	return problems

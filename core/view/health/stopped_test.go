@@ -21,8 +21,8 @@ func TestEachStoppedLogIsNamedOnce(t *testing.T) {
 		},
 	})
 	want := []string{
-		"the metadata log is stopped: the replicas of backend yours differ at index 8. Broker 2 reports: why. See docs/operations/stopped-log.md",
-		"loglet 4 (a, b) is stopped: the replicas of backend mine differ at index 7. Broker 3 reports: first. See docs/operations/stopped-log.md",
+		"the metadata log is stopped: the replicas of backend yours differ at index 8. Broker 2 reports: why. See docs/operations/repair.md",
+		"loglet 4 (a, b) is stopped: the replicas of backend mine differ at index 7. Broker 3 reports: first. See docs/operations/repair.md",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

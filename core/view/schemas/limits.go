@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The limits of a key or a value. docs/operations/schemas.md lists all limits.
+// The limits of a key or a value. DESIGN.md lists all limits.
 const (
 	maxStoredBytes = 4 << 20
 	maxTextBytes   = 8 << 20

@@ -198,7 +198,7 @@ func (l *lie) allAlarmed(machines []*machine) error {
 	return nil
 }
 
-// leaveStoppedLoglets holds unclean elections as docs/operations/stopped-log.md says, and fails while there is a loglet.
+// leaveStoppedLoglets holds unclean elections as docs/operations/repair.md says, and fails while there is a loglet.
 func (m mover) leaveStoppedLoglets(ctx context.Context) error {
 	if !m.auditor.newest().HasLoglets() {
 		return nil
