@@ -9,7 +9,7 @@ umask 022
 to=$1
 install -D -m 0644 LICENSE "$to/copyright"
 install -m 0644 configs/quorate.yaml "$to"
-sed 's|](docs/operations/|](|g' CHANGELOG.md > "$to/CHANGELOG.md"
+sed -E 's#\]\(docs/(operations/)?#](#g' CHANGELOG.md > "$to/CHANGELOG.md"
 for file in $(find docs -type f ! -name '*_test.yaml' ! -name '*.go'); do
   name=${file#docs/}
   copy=$to/${name#operations/}
@@ -26,7 +26,7 @@ for file in $(find docs -type f ! -name '*_test.yaml' ! -name '*.go'); do
   root=$(echo "$file" | sed -E 's#[^/]*$##; s#[^/]+/#\\.\\./#g') # a pattern for the way from the page to the root
   sed -Ezi \
     -e 's#\]\(((\.\./)*)\.\./configs/quorate\.yaml\)#](\1quorate.yaml)#g' \
-    -e 's#\]\(\.\./\.\./CHANGELOG\.md\)#](CHANGELOG.md)#g' \
+    -e 's#\]\(\.\./\.\./CHANGELOG\.md#](CHANGELOG.md#g' \
     -e "s#\[([^][]*)\]\($root[^)]*\)#\1#g" \
     -e "$move" "$copy"
 done
