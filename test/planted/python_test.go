@@ -20,9 +20,11 @@ var quorate string
 
 func TestMain(m *testing.M) { executable.Main(&quorate, m.Run) }
 
-// pythonSeeds names a seed that finds a bug early, where seed 1 does not. After a change to raft.py or to the simulator,
-// a seed may need more of the default effort, but must still find its bug.
-var pythonSeeds = map[string]int{"match-survives-reelection": 2}
+// pythonSeeds names a seed that finds a bug early and by a rule of its own, where seed 1 does not. After a change to raft.py
+// or to the simulator, a seed may need more of the default effort, but must still find its bug.
+var pythonSeeds = map[string]int{
+	"match-survives-reelection": 2, "only-last-term-compared": 2, "log-compared-with-commit-index": 2, "read-confirmed-by-earlier-round": 2,
+}
 
 func TestEveryBugFitsThePythonRaft(t *testing.T) {
 	for _, b := range Bugs {

@@ -93,7 +93,7 @@ class Follower:
         self.silent = 0  # ticks since its last answer
         self.attempt = 0  # counts mismatches, so that those of earlier messages can be ignored
         self.inflight: list[int] = []  # the last index of each message that is not acknowledged
-        self.told = (-1, -1)  # the round and the commit index of the last message
+        self.sent_round = self.sent_commit = -1  # as in the last message
 
 
 class Raft(Replica):
@@ -106,6 +106,7 @@ class Raft(Replica):
     matched = 0  # a follower's log equals the leader's up to here
     heard_round = 0
     acked = (-1, -1)  # the round and the index of the last acknowledgement
+    confirmed = 0  # a majority has answered this leader's rounds up to here
 
     # Events.
 
@@ -215,7 +216,9 @@ class Raft(Replica):
     # Following.
 
     def accept(self, leader: int, m: Json, entries: int) -> None:
-        self.follow(leader)
+        if leader != self.leader:
+            self.follow(leader)
+        self.quiet = 0
         self.heard_round = max(self.heard_round, m["round"])
         index, term = m["after"]
         # Committed entries equal the leader's, even if they have been compacted.
@@ -245,7 +248,9 @@ class Raft(Replica):
         stored = self.quorum(self.durable, lambda f: f.match)
         if self.term_at(stored) == self.term:
             self.commit(stored)
-        self.do("confirm", round=self.quorum(self.round, lambda f: f.round))
+        if self.confirmed < self.round:
+            self.confirmed = self.quorum(self.round, lambda f: f.round)
+            self.do("confirm", round=self.confirmed)
         for peer, f in self.followers.items():
             self.replicate(peer, f)
             if peer == self.successor and f.match == self.last:
@@ -261,8 +266,10 @@ class Raft(Replica):
             after, more = [0, 0], False  # until the snapshot arrives, heartbeats name index 0, which every log has
             if f.silent < self.election_ticks:
                 self.do("send_snapshot", peer=peer)
-        if more or f.told != (self.round, self.committed):
-            f.told = (self.round, self.committed)
+        # While entries are on their way, a new commit index waits for their acknowledgement or for the next message.
+        commit_is_due = f.sent_commit != self.committed and not f.inflight
+        if more or commit_is_due or f.sent_round != self.round:
+            f.sent_round, f.sent_commit = self.round, self.committed
             first = f.next if more else 0
             self.send(peer, "replicate", first, after=after, commit=self.committed, round=self.round, attempt=f.attempt)
 
@@ -298,7 +305,9 @@ HELLO: Json = {
 
 def step(r: Raft, request: Json) -> list[list[Json]]:
     """Return the actions for each event, as far as the request's state holds."""
-    vars(r).update(request["state"], outdated=False)
+    for name, value in request["state"].items():
+        setattr(r, name, value)
+    r.outdated = False
     done = []
     for e in request["events"]:
         r.event, r.actions = e, []
