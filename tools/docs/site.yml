@@ -110,7 +110,6 @@ nav:
           - Plugin contract: plugins/contract.md
           - Plugin handshake: plugins/handshake.md
           - Plugin calls: plugins/rpc/
-          - Plugin versioning: plugins/versioning.md
   - For contributors:
       - Overview: internals.md
       - Contributing: source/.github/CONTRIBUTING.md
