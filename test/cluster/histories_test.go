@@ -54,6 +54,12 @@ func (c tally) writeValues(ctx context.Context, topic, prefix string, count int)
 func (c tally) wantValues(ctx context.Context, topic string, want ...[]string) {
 	c.t.Helper()
 	must.NoError(c.t, c.Node(1).AwaitTopic(ctx, topic, 3))
+	c.awaitValues(ctx, topic, want...)
+}
+
+// awaitValues waits until a topic serves exactly these values.
+func (c tally) awaitValues(ctx context.Context, topic string, want ...[]string) {
+	c.t.Helper()
 	must.NoError(c.t, lab.Await(ctx, "the records of "+topic, func(ctx context.Context) (bool, string) {
 		ctx, cancel := context.WithTimeout(ctx, lab.Slack*time.Second)
 		defer cancel()
@@ -176,6 +182,30 @@ func TestRestoreKeepsRecordsDeleted(t *testing.T) {
 	if health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "1m"); strings.Contains(health, "has set aside") {
 		t.Errorf("health warns of the former metadata logs:\n%s", health)
 	}
+}
+
+// The observer has missed a deletion, and the recovery would discard the only other copy.
+//
+//test:long
+func TestAdviceForAnObserverThatMissedADeletion(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	observer := grow(ctx, t, c.Cluster, 1, "observer")[0]
+	c.create(ctx, "late", lab.ISR, observer, c.Node(2))
+	values := c.writeValues(ctx, "late", "late", 60)
+	must.NoError(t, c.AwaitSameLogs(ctx, "late"))
+	c.stopEach(ctx, observer)
+	c.eventually(ctx, "topic", "trim", "late", "--before-offset", "50", "--partition", "0")
+	stopTogether(ctx, t, c.Cluster)
+	offline(ctx, t, c.Nodes()[:1], consensus.ExitConfig, "late-0 on node 4; stop the surviving nodes and run quorate consensus snapshot restore --without",
+		"recover", "--yes", "--i-understand-that-data-may-be-lost", "--survivor", c.Node(2).DataDir(), "--survivor", observer.DataDir())
+
+	survivors := []*lab.Node{c.Node(1), c.Node(2), observer}
+	offline(ctx, t, survivors, 0, "Restored", "snapshot", "restore", "--without", "3")
+	must.NoError(t, lab.StartNodes(ctx, survivors...))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "late", 2))
+	c.awaitValues(ctx, "late", values[50:])
 }
 
 // Node 1 has missed a deletion in a topic that one restore sets aside, and that the next one brings back.

@@ -195,7 +195,7 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]lo
 	}), err
 }
 
-// recovered returns the image that the new log starts with.
+// recovered returns the image that the new log starts with. It refuses if an observer would serve deleted records.
 func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, missed map[int32][]logdir.Deletion, discarded []int32) (*metadata.Image, error) {
 	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
@@ -212,6 +212,10 @@ func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, missed map[i
 	}
 	if img, err = restoreplan.ChooseHistories(img, copies); err != nil {
 		return nil, err
+	}
+	if revived := restoreplan.Revived(img, copies, missed); len(revived) > 0 {
+		return nil, refused(fmt.Errorf("a recovery would bring deleted records back, because it cannot change the copies on observers that still have them, such as %s; %s",
+			revived[0], restoreSurvivorsAdvice))
 	}
 	return withBrokersFenced(img)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/chain"
@@ -43,7 +44,7 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		isr, elr []int32
-		fifth    []logdir.Copy
+		fifth    []logdir.Copy // nil if node 5 is a voter that has deleted 50 records, and is discarded
 		want     string
 	}{
 		"nothing was deleted":          {[]int32{5}, nil, holding(0, 60, 0), "[4 5] []"},
@@ -51,7 +52,9 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 		"the metadata is outdated":     {[]int32{4, 5}, nil, holding(50, 60, 0), "[5] []"},
 		"it is eligible":               {[]int32{5}, []int32{4}, holding(50, 60, 0), "[5] []"},
 		"all records were deleted":     {[]int32{5}, nil, holding(60, 60, -1), "[5] []"},
-		"only it has the last records": {[]int32{4, 5}, nil, holding(50, 55, 0), "[4] []"},
+		"only it has the last records": {[]int32{4, 5}, nil, holding(50, 55, 0), "refused"},
+		"only a discarded voter knows": {[]int32{4, 5}, nil, nil, "refused"},
+		"and was the last in sync":     {[]int32{5}, nil, nil, "refused"},
 		"the other was starting over":  {[]int32{4}, nil, holding(60, 60, -1), "[4] []"},
 		"an unnamed observer stays":    {[]int32{4, 5, 6}, nil, holding(50, 60, 0), "[5 6] []"},
 	} {
@@ -62,10 +65,23 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 				metadata.PartitionRecord{TopicID: id, Replicas: []int32{4, 5, 6}, ISR: tt.isr, ELR: tt.elr, Leader: tt.isr[0], LeaderEpoch: 1},
 			}))
 			before, copies := d.Snapshot(), map[int32][]logdir.Copy{4: holding(0, 60, 0), 5: tt.fifth}
-			img, err := recovered(before, copies, new(Recovery).missedDeletions(configs.Config{}, before, nil, copies), nil)
-			must.NoError(t, err)
-			if p := img.Partition(id, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
-				t.Errorf("ISR and ELR are %v %v, want %s", p.ISR, p.ELR, tt.want)
+			var discarded []int32
+			if tt.fifth == nil {
+				copies[5], discarded = holding(50, 60, 0), []int32{5}
+			}
+			missed := new(Recovery).missedDeletions(configs.Config{}, before, nil, copies)
+			for _, node := range discarded {
+				delete(copies, node)
+			}
+			img, err := recovered(before, copies, missed, discarded)
+			got := "refused"
+			if err == nil {
+				got = fmt.Sprint(img.Partition(id, 0).ISR, img.Partition(id, 0).ELR)
+			} else if !strings.Contains(err.Error(), "orders-0 on node 4") {
+				t.Errorf("the refusal does not name the copy: %v", err)
+			}
+			if got != tt.want {
+				t.Errorf("ISR and ELR are %s, want %s", got, tt.want)
 			}
 		})
 	}

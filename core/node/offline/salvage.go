@@ -33,6 +33,9 @@ type survivor struct {
 	image   *metadata.Image
 }
 
+// restoreSurvivorsAdvice is the way out wherever a recovery from one node is not enough.
+const restoreSurvivorsAdvice = "stop the surviving nodes and run quorate consensus snapshot restore --without LOST_NODES on them, as in " + causes.LostBackendPage
+
 // salvagerOf returns the backend that can read a stopped node's log.
 func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
 	if newBackend, ok := n.builtIn[backend]; ok {
@@ -40,7 +43,7 @@ func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; stop the surviving nodes and run quorate consensus snapshot restore --without LOST_NODES on them, as in %s", backend, causes.LostBackendPage)
+	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; %s", backend, restoreSurvivorsAdvice)
 }
 
 // salvageArchive takes the metadata from an archive.

@@ -1,6 +1,7 @@
 package restoreplan
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -170,6 +171,29 @@ func PreferTrimmed(img *metadata.Image, copies map[int32][]logdir.Copy, missed m
 		}
 	}
 	return d.Snapshot(), nil
+}
+
+// Revived names the copies in missed that may lead, and so would serve deleted records. If no node in copies is a leader
+// candidate, an unclean election may choose any of them. img is the outcome of the recovery.
+func Revived(img *metadata.Image, copies map[int32][]logdir.Copy, missed map[int32][]logdir.Deletion) (names []string) {
+	remains := func(node int32) bool {
+		_, found := copies[node]
+		return found
+	}
+	for node, deletions := range missed {
+		for _, m := range deletions {
+			p := img.Partition(m.TopicID, m.Partition)
+			electable := p.Candidates()
+			if !slices.ContainsFunc(electable, remains) {
+				electable = p.Replicas
+			}
+			if slices.Contains(electable, node) {
+				names = append(names, fmt.Sprintf("%s on node %d", m.Name(), node))
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // revivals has, by node, how many deleted offsets its copy of a partition would serve.
