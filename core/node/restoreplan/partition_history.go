@@ -151,6 +151,8 @@ func (t contest) isAdrift(c nodeCopy) bool {
 	return c.Start >= c.End && len(leaders) > 0 && !reached
 }
 
+func (t contest) isInside(c nodeCopy) bool { return !t.isOutside(c) && !t.isAdrift(c) }
+
 // apart reports whether two copies may have had different leaders at the same time.
 func (t contest) apart(a, b nodeCopy) bool {
 	return t.isOutside(a) || t.isOutside(b) || a.incarnation != b.incarnation
@@ -158,6 +160,25 @@ func (t contest) apart(a, b nodeCopy) bool {
 
 func (t contest) where(match func(nodeCopy) bool) []nodeCopy {
 	return slices.DeleteFunc(slices.Clone(t.copies), func(c nodeCopy) bool { return !match(c) })
+}
+
+// barOtherHistory removes the copies of another history that would win because the kept history has none, and returns those
+// that are in use. The others were set aside by an earlier restore, which has recorded an unclean election.
+func (t *contest) barOtherHistory() (barred []loser) {
+	unopposed := t.frozen && !slices.ContainsFunc(t.copies, t.isInside)
+	var rest []nodeCopy
+	for _, c := range t.copies {
+		foreign := unopposed && c.excluded
+		overruled := c.Aside && t.present != nil && c.LastEpoch < t.present.UncleanEpoch
+		switch {
+		case c.Start >= c.End, !foreign && !overruled:
+			rest = append(rest, c)
+		case !c.Aside:
+			barred = append(barred, loser{nodeCopy: c, from: c.Start, whole: true})
+		}
+	}
+	t.copies = rest
+	return barred
 }
 
 // decide returns an error if only the operator can choose.
@@ -182,7 +203,8 @@ func (t contest) decide() (verdict, error) {
 		case compareLogs(c, best) == 0 && !k.forked():
 			v.isr = append(v.isr, c.node)
 		case t.loses(c, best):
-			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch
+			// A frozen partition that has nothing in common with a copy would take it in a repeated restore.
+			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || (t.frozen && k == unknown)
 			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole})
 		}
 	}
@@ -191,7 +213,7 @@ func (t contest) decide() (verdict, error) {
 
 // bestInside returns the best copy that the kept history has.
 func (t contest) bestInside() (nodeCopy, error) {
-	inside := t.where(func(c nodeCopy) bool { return !t.isOutside(c) && !t.isAdrift(c) })
+	inside := t.where(t.isInside)
 	if len(inside) == 0 {
 		return mostComplete(t.copies, nil), nil
 	}
@@ -244,7 +266,7 @@ func (t contest) replaces(c, best nodeCopy) bool {
 	served := slices.ContainsFunc(t.copies, t.isCandidate) // otherwise the kept history has only waited for the partition
 	k, _ := compareHistories(c, best)
 	switch {
-	case t.frozen && served && c.excluded:
+	case t.frozen && c.excluded && !best.excluded:
 		return false
 	case k.forked():
 		firm := served && (t.kept.firm || !c.excluded)

@@ -144,6 +144,54 @@ func TestInternalTopicsFollowTheKeptHistory(t *testing.T) {
 	}
 }
 
+// Nodes 2 and 3 return to node 1, whose orders differ from theirs. Only they have committed offsets for those records.
+func TestAnInternalPartitionDoesNotChangeHistories(t *testing.T) {
+	const name = "__consumer_offsets"
+	ofOffsets := func(c nodeCopy) nodeCopy {
+		c.Topic, c.TopicID, c.Dir = name, otherID, name+"-0"
+		return c
+	}
+	theirs, lost := ofOffsets(logOf(2, 4, 0, 0)), []int32{2}
+	for title, tt := range map[string]struct {
+		replicas, isr []int32
+		offsets       []nodeCopy
+		keep          []string
+		want          string
+	}{
+		"the kept history has no copy": {lost, lost, []nodeCopy{theirs}, nil, "[2] unclean, 2 loses 0-4 whole"},
+		"the operator keeps the topic": {lost, lost, []nodeCopy{theirs}, []string{name}, "[2]"},
+		"the other copy is empty":      {lost, lost, []nodeCopy{ofOffsets(emptiedAt(2, 0, -1))}, nil, "[2]"},
+		"the kept copy is empty":       {[]int32{1, 2}, []int32{1}, []nodeCopy{ofOffsets(emptiedAt(1, 0, -1)), theirs}, nil, "[1] unclean, 2 loses 0-4 whole"},
+		"the kept copy may not lead":   {[]int32{1, 2}, lost, []nodeCopy{ofOffsets(logOf(1, 3, 0, 0)), theirs}, nil, "[1] unclean, 2 loses 3-4 whole"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			present := imageOf(t, append(orders(1000, []int32{1, 2}, 1), oneTopic(name, otherID, 1000, tt.replicas, tt.isr)...)...)
+			copies := append([]nodeCopy{logOf(1, 30, 0, 0, 1000, 10), logOf(2, 60, 0, 0)}, tt.offsets...)
+			plan, err := NewPlan(Input{File: present, Keep: tt.keep, Surveys: afterRestoreOfFirst(t, present, copies...)})
+			must.NoError(t, err)
+			if got := outcomeOf(plan, otherID, name+"-0"); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// A restore has set the only copy of some offsets aside, and is repeated before any node has started.
+func TestOffsetsThatWereSetAsideStayThere(t *testing.T) {
+	const name = "__consumer_offsets"
+	offsets := logOf(2, 4, 0, 0)
+	offsets.Topic, offsets.TopicID, offsets.Dir = name, otherID, name+"-0"
+	aside(&offsets.Copy)
+	present := imageOf(t, append(oneTopic(name, otherID, 1000, []int32{2}, []int32{2}), metadata.PartitionChangeRecord{TopicID: otherID, Unclean: true})...)
+	for want, keep := range [][]string{nil, {name}} {
+		plan, err := NewPlan(Input{File: present, Keep: keep, Surveys: surveysOf(t, []int32{1, 2, 3}, present, offsets)})
+		must.NoError(t, err)
+		if got := plan.Report(2).BroughtBack; len(got) != want {
+			t.Errorf("--keep %v brings back %v, want %d directories", keep, got, want)
+		}
+	}
+}
+
 // The first group has committed its offsets in the history that is set aside.
 func TestInternalTopicsOfTheOtherHistoryGoAside(t *testing.T) {
 	const name = "__consumer_offsets"

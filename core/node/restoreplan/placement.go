@@ -54,14 +54,17 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	id := partitionID{t.id, n}
 	contest := p.contestOf(id, base.Replicas)
 	// Offsets and transactions refer to the records of other topics, so they must all come from the history that those keep.
-	contest.frozen = p.split && settings.IsInternalTopic(t.name)
-	if contest.frozen && present == nil && !t.kept { // the file is from the other history, and only that has had the topic
-		contest.copies = contest.where(func(c nodeCopy) bool { return !c.excluded })
+	internal := settings.IsInternalTopic(t.name)
+	contest.frozen = p.split && internal
+	var barred []loser
+	if internal && !t.requested {
+		barred = contest.barOtherHistory()
 	}
 	v, err := contest.decide()
 	if err != nil {
 		return metadata.PartitionRecord{}, err
 	}
+	v.losers = append(v.losers, barred...)
 	copies := slices.DeleteFunc(slices.Clone(contest.copies), v.setsAside)
 	replicas := p.replicas(base.Replicas, copies, v.isr, present != nil)
 	isr := slices.DeleteFunc(slices.Clone(v.isr), func(id int32) bool { return !slices.Contains(replicas, id) })
@@ -92,7 +95,9 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 		p.notes.offline = append(p.notes.offline, name)
 	default:
 		isr = slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return !p.takesPart(id) })
-		p.notes.empty = append(p.notes.empty, name)
+		if len(barred) == 0 { // otherwise the report says where its records go
+			p.notes.empty = append(p.notes.empty, name)
+		}
 		birth = p.birth // its offsets will be reused for other records
 	}
 	if saved != nil && !slices.Equal(slices.Sorted(slices.Values(saved.Replicas)), slices.Sorted(slices.Values(replicas))) {
@@ -130,7 +135,7 @@ func (p *Plan) isSplit() bool {
 
 func (p *Plan) noteLosers(name string, isr []int32, losers []loser) {
 	for _, l := range losers {
-		p.diverged = append(p.diverged, Divergence{Partition: name, Kept: isr, Node: l.node, From: l.from, End: l.End})
+		p.diverged = append(p.diverged, Divergence{Partition: name, Kept: list(isr), Node: l.node, From: l.from, End: l.End})
 	}
 }
 

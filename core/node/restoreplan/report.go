@@ -74,7 +74,7 @@ type OtherHistory struct {
 // Divergence describes a node's records that may have been acknowledged, and that a partition does not keep.
 type Divergence struct {
 	Partition string  `json:"partition"`
-	Kept      []int32 `json:"kept_nodes"` // have the history that it keeps
+	Kept      []int32 `json:"kept_nodes"` // have the history that it keeps; none if it starts empty
 	Node      int32   `json:"node"`
 	// From may be too low if the logs no longer overlap.
 	From int64 `json:"from"`

@@ -17,6 +17,7 @@ type topic struct {
 	partitions int
 	config     map[string]string
 	kept       bool // it is not rolled back
+	requested  bool // the operator has asked for that
 }
 
 func topicOf(img *metadata.Image, t *metadata.Topic) topic {
@@ -48,7 +49,10 @@ func (p *Plan) topics() ([]topic, error) {
 		}
 		var ids []string
 		for id, name := range found {
-			byName[name], ids = p.kept(name, id), append(ids, id.String())
+			t := p.kept(name, id)
+			t.requested = true
+			byName[name] = t
+			ids = append(ids, id.String())
 		}
 		slices.Sort(ids)
 		if len(ids) > 1 {
