@@ -17,11 +17,10 @@ func histories(text string) suite {
 //
 //test:gate -every=5
 //test:long
-//test:stress -from=${SEED} -seeds=210
-func TestHistories(t *testing.T) { histories(*only).run(t, *from, cmp.Or(*seeds, 70)) }
+//test:stress -from=${SEED} -seeds=270
+func TestHistories(t *testing.T) { histories(*only).run(t, *from, cmp.Or(*seeds, 90)) }
 
-// historyGuards keep a cluster to one history. The runs of TestHistories test them. No run is known to need
-// forkIn, ReplayFilter or contest.frozen of package restoreplan, so only its unit tests cover those.
+// historyGuards keep a cluster to one history. The runs of TestHistories test them.
 var historyGuards = []compoundGuard{
 	// Nothing is acknowledged without a majority.
 	{"the metadata log needs a lease", "with metadata on the store", []string{"b.consensus.Client = b.guarded", "if !OFF { $0 }"}},
@@ -43,6 +42,9 @@ var historyGuards = []compoundGuard{
 	{"a restore chooses the history of the metadata", "two nodes are left out", []string{
 		"func chooseIncarnation(all []branch, chosen preference) (at int, reason string, _ error) {", "$0 if OFF { return 0, \"\", nil };",
 	}},
+	{"a restore finds a fork in the metadata log", "without a lease", []string{"func forkIn(all branch) *fork {", "$0 if OFF { return nil };"}},
+	{"a replay spreads no other history", "without a lease", []string{"if superseded || forked[id] {", "if (superseded || forked[id]) && !OFF {"}},
+	{"offsets come from the kept history", "offsets are left out", []string{"contest.frozen = p.split", "$0 && !OFF"}},
 	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
 	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},
 	{"a restore repeats deletions", "misses a trim", []string{"err = errors.Join(d.repeat(deletion), d.log.Close())", "if OFF { err = d.log.Close() } else { $0 }"}},

@@ -208,7 +208,14 @@ func (d *databasePlugin) group(id consensus.GroupID) (consensus.Group, error) {
 	return nil, consensus.ErrUnavailable
 }
 
-func (d *databasePlugin) Describe() consensus.Description { return d.backend.Describe() }
+// Describe conceals the store from a broker that is to lead without a lease.
+func (d *databasePlugin) Describe() consensus.Description {
+	described := d.backend.Describe()
+	if d.owner.m.site.unleased.Load() {
+		described.Capabilities = slices.DeleteFunc(slices.Clone(described.Capabilities), func(c consensus.Capability) bool { return c == consensus.CapExternalStore })
+	}
+	return described
+}
 
 func (d *databasePlugin) LeaderFor(id consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
 	_, opened := d.opened.Get()

@@ -30,6 +30,7 @@ type episode struct {
 	play func(*narrator, context.Context)
 }
 
+// The gate runs every fifth seed, so the number of episodes must not be a multiple of five.
 var episodes = []episode{
 	{"the store goes back", (*narrator).goBack},
 	{"the store is copied", (*narrator).copyDatabase},
@@ -38,6 +39,8 @@ var episodes = []episode{
 	{"two nodes are left out", (*narrator).leaveTwoOut},
 	{"a node misses a trim", (*narrator).missTrim},
 	{"the store dies", (*narrator).loseDatabase},
+	{"a node without a lease continues the store", (*narrator).continueWithoutLease},
+	{"a group's offsets are left out", (*narrator).leaveOffsetsOut},
 }
 
 // sagaOf takes the first episodes in turn.
@@ -92,6 +95,7 @@ func (g saga) plan(s seed, r *rand.Rand) plan {
 	limits.CheckpointInterval = oneOf(r, time.Second, limits.CheckpointInterval)
 	limits.MaxLagTime = oneOf(r, longestLag, limits.MaxLagTime)
 	p.moves.limits = &limits
+	p.settings["offsets.topic.replication.factor"] = oneOf(r, "1", "2", "3", "3")
 	return p
 }
 

@@ -24,6 +24,7 @@ const (
 	rightHistoryIsKept     invariant = "a restore keeps the right history"
 	leftOutNodesStop       invariant = "a node that was left out stops"
 	restoresSucceed        invariant = "a restore succeeds, or says how to choose"
+	offsetsFitRecords      invariant = "committed offsets belong to the kept history"
 	transactionsEnd        invariant = "no transaction hangs"
 )
 
@@ -68,10 +69,11 @@ type standpoint struct {
 	process  *process
 	database *database
 	slot     *metadata.Slot // of the partition
+	unleased bool
 }
 
 func (m *machine) standpoint(t target) standpoint {
-	s := standpoint{process: m.site.serving.Load(), database: m.site.database.Load()}
+	s := standpoint{process: m.site.serving.Load(), database: m.site.database.Load(), unleased: m.site.unleased.Load()}
 	if img, _ := m.site.image.Get(); img != nil {
 		if known, ok := img.Topic(t.topic); ok {
 			s.slot = known.Partitions[t.partition].Slot
@@ -187,6 +189,9 @@ func (h *chronicle) acknowledged(f *fact) {
 	}
 	e := h.era(f.before.process.founding)
 	certain := h.attribute(f, e)
+	if f.before.unleased { // it needs no right, and only its records must be kept or set aside
+		return
+	}
 	e.owed = append(e.owed, f)
 	e.doubtful[f] = f.database != nil && !certain
 	e.last = f.sent

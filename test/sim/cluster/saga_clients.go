@@ -24,6 +24,7 @@ var (
 	trimmed        = []target{{plainTopic, 1}, {storedTopic, 1}}
 	written        = append([]target{{plainTopic, 0}, {storedTopic, 0}}, trimmed...)
 	ledgerTarget   = target{ledgerTopic, 0}
+	groupTarget    = target{plainTopic, 0} // what the group reads
 	sagaPartitions = append([]target{ledgerTarget}, written...)
 )
 
@@ -216,6 +217,59 @@ func (s *scribe) checkTransactions(ctx context.Context) error {
 	}
 	if at := slices.IndexFunc(values, func(v string) bool { return !s.chronicle.mayBeCommitted(v) }); at >= 0 {
 		return &violation{transactionsHold, anyPartition, fmt.Sprintf("%s is visible, although it was never committed", values[at])}
+	}
+	return nil
+}
+
+// commitLast commits the group's offset after the last record, whose value it adds as the metadata.
+func (s *scribe) commitLast(ctx context.Context, via *machine) error {
+	read, err := s.consume(ctx, via, groupTarget)
+	if err != nil || len(read) == 0 {
+		return err
+	}
+	coordinator, err := s.findCoordinator(ctx)
+	if err != nil {
+		return err
+	}
+	last := read[len(read)-1]
+	resp, err := call[*kmsg.OffsetCommitResponse](ctx, s.client, coordinator, 9, &kmsg.OffsetCommitRequest{
+		Group: group, Generation: -1,
+		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: groupTarget.topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{
+			{Partition: groupTarget.partition, Offset: last.offset + 1, LeaderEpoch: -1, Metadata: &last.value},
+		}}},
+	})
+	if err != nil {
+		return err
+	}
+	if err := errorOf(resp.Topics[0].Partitions[0].ErrorCode); err != nil {
+		return err
+	}
+	s.trace.add(s.name, anyPartition, "commits the offset after %v", last)
+	return nil
+}
+
+// checkOffset fails if the group would continue after a record that the cluster does not serve, and so skip others.
+func (s *scribe) checkOffset(ctx context.Context) error {
+	coordinator, err := s.findCoordinator(ctx)
+	if err != nil {
+		return err
+	}
+	resp, err := call[*kmsg.OffsetFetchResponse](ctx, s.client, coordinator, 7, &kmsg.OffsetFetchRequest{
+		Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: groupTarget.topic, Partitions: []int32{groupTarget.partition}}},
+	})
+	if err := cmp.Or(err, errorOf(resp.ErrorCode)); err != nil {
+		return err
+	}
+	committed := resp.Topics[0].Partitions[0]
+	if err := errorOf(committed.ErrorCode); err != nil || committed.Offset < 0 {
+		return err
+	}
+	served, err := s.consume(ctx, oneOf(s.rand, s.machines...), groupTarget)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(served, func(e entry) bool { return e.offset == committed.Offset-1 && e.value == *committed.Metadata }) {
+		return &violation{offsetsFitRecords, anyPartition, fmt.Sprintf("the group continues at offset %d of %v, after %s, which the cluster does not serve", committed.Offset, groupTarget, *committed.Metadata)}
 	}
 	return nil
 }

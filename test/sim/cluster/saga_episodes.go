@@ -69,6 +69,31 @@ func (n *narrator) goBackBehindLeader(ctx context.Context) {
 	n.restoreAll(ctx)
 }
 
+// continueWithoutLease lets one node continue a dump by itself, as a node that has not been upgraded can. It has the latest term
+// and the latest leader epochs, but the other two are the majority.
+func (n *narrator) continueWithoutLease(ctx context.Context) {
+	t := target{storedTopic, 0}
+	order := n.shuffled(n.machines)
+	lone, others := order[0], order[1:]
+	n.stop(ctx, order[:1])
+	n.writeSoon(ctx, others, t) // the dump then has the terms in which the others continue
+	dump := n.dump()
+	n.insist(ctx, func(ctx context.Context) error { return n.setQuota(ctx, oneOf(n.rand, others...)) })
+	n.writeSoon(ctx, others, t)
+	n.wait(ctx, 2*lease)
+	n.stop(ctx, others)
+	n.putBack(dump)
+
+	n.trace.add("FAULT", anyPartition, "%v runs without a lease", lone)
+	lone.site.unleased.Store(true)
+	n.start(ctx, order[:1])
+	n.writeSoon(ctx, order[:1], t)
+	n.outlast(ctx)
+	n.stop(ctx, order[:1])
+	lone.site.unleased.Store(false)
+	n.restore(ctx, n.machines) // with a node missing, nothing would show that the lone one was a minority
+}
+
 // writeSoon tries for a while to write through one of the machines, and returns the last one that it has asked. They may have
 // good reason to refuse.
 func (n *narrator) writeSoon(ctx context.Context, machines []*machine, t target) (asked *machine) {
@@ -181,6 +206,42 @@ func (n *narrator) leaveTwoOut(ctx context.Context) {
 	n.restoreAll(ctx)
 	n.start(ctx, n.machines)
 	n.requireReplicas(ctx, survivor[0], "2")
+}
+
+// leaveOffsetsOut is like leaveTwoOut, with a group that has read beyond the survivor's records. Its offsets may have any
+// number of replicas, so the survivor's copy may be behind, empty or missing.
+func (n *narrator) leaveOffsetsOut(ctx context.Context) {
+	order := n.shuffled(n.machines)
+	survivor, out := order[:1], order[1:]
+	n.insist(ctx, n.checkOffset) // creates the group's topic
+	if !n.chance(3) {
+		n.commitSoon(ctx, n.machines)
+	}
+	n.stop(ctx, survivor)
+	n.commitSoon(ctx, out)
+	n.stop(ctx, out)
+	n.restore(ctx, survivor)
+	n.start(ctx, survivor)
+	n.requireReplicas(ctx, survivor[0], "1")
+	n.writeSoon(ctx, survivor, groupTarget)
+	if n.chance(4) {
+		n.commitSoon(ctx, survivor)
+	}
+	n.stop(ctx, n.machines)
+	n.restoreAll(ctx)
+	n.start(ctx, n.machines)
+	n.requireReplicas(ctx, survivor[0], "2")
+	n.insist(ctx, n.checkOffset)
+}
+
+// commitSoon tries for a while to write a record, and to commit the offset after it. The group's coordinator may be down.
+func (n *narrator) commitSoon(ctx context.Context, machines []*machine) {
+	via := n.writeSoon(ctx, machines, groupTarget)
+	for deadline := time.Now().Add(2 * lease); time.Now().Before(deadline); {
+		if n.commitLast(ctx, via) == nil || !sleep.For(ctx, headcountPause) {
+			return
+		}
+	}
 }
 
 // missTrim deletes records while a node that has all of them is down.

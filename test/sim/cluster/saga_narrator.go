@@ -82,7 +82,7 @@ func (n *narrator) isWhole(carried bool) error {
 		for t := range img.Topics() {
 			wantsDatabase := t.Name == storedTopic || (t.Name == transactionsTopic && n.saga.transactionsOnDatabase)
 			for i, p := range t.Partitions {
-				if p.Leader < 0 || len(p.ISR) < brokers || (carried && wantsDatabase && !p.OnLoglet()) {
+				if p.Leader < 0 || len(p.ISR) < len(p.Replicas) || (carried && wantsDatabase && !p.OnLoglet()) {
 					return fmt.Errorf("%v sees leader %d, ISR %v and slot %+v for %s-%d", m, p.Leader, p.ISR, p.Slot, t.Name, i)
 				}
 			}

@@ -29,6 +29,8 @@ type site struct {
 	database     atomic.Pointer[database] // the one that it reaches
 	databaseDown *atomic.Bool             // shared by all machines
 	skew         time.Duration            // of its clock, as far as restores and copies read it
+	// unleased makes the broker lead on the database without a majority, as release 06776868 does.
+	unleased atomic.Bool
 
 	serving atomic.Pointer[process]   // the latest one that has got as far as running its broker; nil once that has ended
 	arrived atomic.Pointer[time.Time] // when its plugins last began to use a database
