@@ -210,8 +210,10 @@ var likelySeeds = map[string]int{
 	"a member without the partition does not hold its seal": 475,
 	"an entry waits for its slot":                           285,
 	"a follower joins at the high watermark":                70,
-	"a start from another history deletes nothing":          538,
-	"a store's former leader sets aside what it truncates":  215,
+	"a start from another history deletes nothing":          57,
+	"a store's former leader sets aside what it truncates":  75,
+	"a member confirms only a term that it follows":         144,
+	"a replay sets aside what it replaces":                  102,
 	"a starting node copies a forsaken log":                 7327,
 }
 
