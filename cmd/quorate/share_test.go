@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -53,6 +54,30 @@ func TestShareLagLeavesOutFinishedRecords(t *testing.T) {
 	s.ok(`^[bc]\n$`, "consume t --share g -n 1")
 	s.ok(`\nt 0 0 3 2\n`, "group describe g")
 	s.ok(`\ng Stable share 1 2\n`, "group list")
+}
+
+func TestShareResetCountsUnfinishedRecords(t *testing.T) {
+	s := newSession(t)
+	s.ok("", "produce t a b c d e")
+	s.ok("", "group reset g --share --topic t --to 0")
+	worker := s.client(kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+	taken := worker.PollFetches(s.ctx).Records()
+	if len(taken) != 5 {
+		t.Fatalf("got %d records", len(taken))
+	}
+	worker.MarkAcks(kgo.AckAccept, taken[1], taken[2], taken[4])
+	worker.MarkAcks(kgo.AckRelease, taken[0], taken[3])
+	s.must(worker.FlushAcks(s.ctx))
+	worker.Close()
+	for to, want := range map[string]string{
+		"latest": "skip 2 records\n", "2": "skip 1 record and read 2 records again\n", "earliest": "would read 3 records again\n", "-1h": "at or after 20",
+	} {
+		s.ok("", "group reset g --topic t --dry-run --to "+to)
+		if !strings.Contains(s.stderr, want) {
+			t.Errorf("to %s: got %q, want %q", to, s.stderr, want)
+		}
+	}
+	s.ok(`"skipped": 1,\n "repeated": 2\n`, "group reset g --topic t --to 2 -o json")
 }
 
 func TestShareDrainPassesMarkers(t *testing.T) {

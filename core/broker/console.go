@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
@@ -39,6 +40,10 @@ func (b *Broker) attachConsole() {
 		Client: b.delegates.Client,
 		Allowed: func(who acl.Client, op acl.Operation, on acl.Resource) bool {
 			return b.policy().Decide(b.images.Current().ACLs(), who, op, on).Allowed
+		},
+		Metadata: func() (*metadata.Image, metadata.BrokerConfig) {
+			img := b.images.Current()
+			return img, img.BrokerConfig(b.cfg.BrokerID, b.cfg.Static)
 		},
 		AllowedSome: func(who acl.Client, op acl.Operation, on acl.ResourceType) bool {
 			return b.policy().AllowsSome(b.images.Current().ACLs(), who, op, on)

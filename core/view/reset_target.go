@@ -49,7 +49,12 @@ func ParseResetTarget(typed string, now time.Time) (ResetTarget, error) {
 	if err != nil {
 		return ResetTarget{}, err
 	}
-	return ResetTarget{toTime, max(at.UnixMilli(), 0)}, nil // negative timestamps have other meanings in ListOffsets
+	return TargetAt(at), nil
+}
+
+// TargetAt returns the target for the first record at or after a time.
+func TargetAt(t time.Time) ResetTarget {
+	return ResetTarget{toTime, max(t.UnixMilli(), 0)} // negative timestamps have other meanings in ListOffsets
 }
 
 // Check refuses an offset that may be meant as a time, in a partition with this end.

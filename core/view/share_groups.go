@@ -8,8 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/lag"
 )
 
 // shareProtocol is the protocol of a share group (KIP-932), in a list of groups and in a Membership.
@@ -53,13 +56,47 @@ func ResolveGroup(ctx context.Context, adm *kadm.Client, name string, share bool
 func shareOffsets(ctx context.Context, adm *kadm.Client, name string) (kadm.ShareOffsets, error) {
 	groups, err := adm.DescribeShareGroupOffsets(ctx, name)
 	g := groups[name]
-	if errors.Is(g.Err, kerr.UnsupportedVersion) || failure.LacksAPI(err) {
-		err = failure.New("the cluster does not support share groups", kerr.UnsupportedVersion)
-	}
 	if err = cmp.Or(err, g.Err, g.Offsets.Error()); err != nil {
-		return nil, failure.Of("group "+name, err)
+		return nil, shareFailure(name, err)
 	}
 	return g.Offsets, nil
+}
+
+func shareFailure(group string, err error) error {
+	if errors.Is(err, kerr.UnsupportedVersion) || failure.LacksAPI(err) {
+		err = failure.New("the cluster does not support share groups", kerr.UnsupportedVersion)
+	}
+	return failure.Of("group "+group, err)
+}
+
+// sharePositions is like shareOffsets, but also asks which offsets are finished.
+func sharePositions(ctx context.Context, client *kgo.Client, name string) (map[PartitionID]groupPosition, error) {
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}
+	lag.AskFinished(&req.Groups[0])
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return nil, shareFailure(name, err)
+	}
+	positions := map[PartitionID]groupPosition{}
+	for _, g := range resp.Groups {
+		err = cmp.Or(err, failure.OfCode(g.ErrorCode, g.ErrorMessage))
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				err = cmp.Or(err, failure.OfCode(p.ErrorCode, p.ErrorMessage))
+				if p.StartOffset < 0 {
+					continue
+				}
+				finished, known := lag.ReadFinished(&p)
+				at := lag.Position{Offset: p.StartOffset, Share: true, Finished: finished}
+				positions[PartitionID{t.Topic, p.Partition}] = groupPosition{at, !known, p.Lag}
+			}
+		}
+	}
+	if err != nil {
+		return nil, shareFailure(name, err)
+	}
+	return positions, nil
 }
 
 func shareMembers(ctx context.Context, adm *kadm.Client, name string) (Membership, error) {

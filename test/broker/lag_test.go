@@ -83,8 +83,8 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	for to, want := range map[string]int64{"earliest": 0, "latest": 3} {
 		target, err := view.ParseResetTarget(to, time.Now())
 		must.NoError(t, err)
-		plan, err := view.PlanReset(s.ctx, s.adm, view.GroupRef{Name: "half"}, []string{"t"}, nil, target)
-		if err != nil || plan[0].Change != want {
+		plan, err := view.PlanReset(s.ctx, s.client(t, root), view.GroupRef{Name: "half"}, []string{"t"}, nil, target)
+		if err != nil || plan[0].Skipped != want {
 			t.Errorf("a reset to %s: got %+v, %v, want %d records skipped", to, plan, err, want)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -81,6 +82,9 @@ func newBrowser(t *testing.T, root string) *browser {
 	b.Scheme("light")
 	return b
 }
+
+// In returns the same tab for a subtest.
+func (b *browser) In(t *testing.T) *browser { return &browser{t: t, tab: b.tab, root: b.root} }
 
 func (b *browser) step() context.Context {
 	ctx, cancel := context.WithTimeout(b.tab, patience)
@@ -278,4 +282,44 @@ func (b *browser) Post(address string, fields ...string) int {
   for (let i = 0; i < fields.length; i += 2) form.append(Object.assign(document.createElement("input"), { name: fields[i], value: fields[i + 1] }));
   HTMLFormElement.prototype.submit.call(document.body.appendChild(form));
 }`, b.root+strings.TrimPrefix(address, "/"), append([]string{}, fields...))))
+}
+
+// Zone sets the browser's time zone.
+func (b *browser) Zone(name string) {
+	b.t.Helper()
+	_, err := chromedp.Call(b.step(), emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name})
+	must.NoError(b.t, err)
+}
+
+// DoubleClick clicks a button that submits a form, and again 140 ms later. The response to the first click is held
+// back, as on a slow network, so the browser sends the form twice and shows the second response.
+func (b *browser) DoubleClick(button string) int {
+	b.t.Helper()
+	slow := network.EmulateNetworkConditionsByRuleParams{MatchedNetworkConditions: []*network.Conditions{{Latency: 500, DownloadThroughput: -1, UploadThroughput: -1}}}
+	_, err := chromedp.Call(b.step(), network.EmulateNetworkConditionsByRule, slow)
+	must.NoError(b.t, err)
+	eval[chromedp.Void](b, `(what) => { window.left = true; const e = (`+find+`)(what); setTimeout(() => { e.click(); setTimeout(() => e.click(), 140) }) }`, button)
+	b.awaitPage("the page after the double click", `!window.left`)
+	_, err = chromedp.Call(b.step(), network.EmulateNetworkConditionsByRule, network.EmulateNetworkConditionsByRuleParams{MatchedNetworkConditions: []*network.Conditions{}})
+	must.NoError(b.t, err)
+	b.Status = eval[int](b, `() => performance.getEntriesByType("navigation")[0].responseStatus`)
+	return b.Status
+}
+
+// Back goes to the previous page of the tab's history.
+func (b *browser) Back() {
+	b.t.Helper()
+	from := eval[string](b, `() => { setTimeout(() => history.back()); return location.href }`)
+	b.awaitPage("the previous page", fmt.Sprintf("location.href !== %q", from))
+}
+
+// awaitPage waits until a page has loaded in which a JavaScript expression holds.
+func (b *browser) awaitPage(what, condition string) {
+	b.t.Helper()
+	if err := lab.Await(b.step(), what, func(ctx context.Context) (bool, string) {
+		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`document.readyState === "complete" && (`+condition+`)`))
+		return ok, fmt.Sprint(err) // it fails while the page is being replaced
+	}); err != nil {
+		b.Fatalf("%v", err)
+	}
 }

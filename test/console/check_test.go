@@ -49,6 +49,9 @@ const overflow = `() => {
   return [document.documentElement.scrollWidth + " pixels", ...wide.slice(-3).map((e) => e.outerHTML.slice(0, 120))];
 }`
 
+// cutOff names the tables that have to be scrolled sideways.
+const cutOff = `() => [...document.querySelectorAll(".scroll")].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.ariaLabel)`
+
 // Check checks that the current page is accessible in both colour schemes, and fits a desktop and a phone. name is for
 // its screenshots. It takes about a second, so call it once for each look of a page.
 func (b *browser) Check(name string) {

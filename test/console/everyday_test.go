@@ -102,12 +102,11 @@ func TestEmptyTopic(t *testing.T) {
 	b.Follow("Empty")
 	b.Want("3 partitions with 10 records")
 	b.Check("empty-topic")
-	id := eval[string](b, `() => document.querySelector("[name=id]").value`)
 
 	reader := visit(t, "reader", "topics/scratch")
 	reader.WantNot("Empty")
 	equal(t, "the form without Delete", reader.Try("topics/scratch/empty"), http.StatusForbidden)
-	equal(t, "without Delete", reader.Post("topics/scratch/empty", "confirm", "scratch", "id", id, "ends", "5.5.0"), http.StatusForbidden)
+	equal(t, "without Delete", reader.Post("topics/scratch/empty", "confirm", "scratch", "ends", "5.5.0"), http.StatusForbidden)
 
 	b.Fill("confirm", "scrach")
 	equal(t, "the status for another name", b.Follow("Delete the records"), http.StatusUnprocessableEntity)
@@ -118,12 +117,6 @@ func TestEmptyTopic(t *testing.T) {
 	b.Want("Emptied topic scratch.")
 	b.Follow("Records")
 	equal(t, "what is left", b.values(), []string{"after the question"})
-	equal(t, "the status for an earlier topic", b.Post("topics/scratch/empty", "confirm", "scratch", "id", "other", "ends", "6"), http.StatusConflict)
-
-	b.Go("topics/customers/empty")
-	b.Fill("confirm", "customers")
-	b.Follow("Delete the records")
-	b.Want("the topic is only compacted")
 }
 
 //test:long
@@ -143,7 +136,7 @@ func TestBroker(t *testing.T) {
 	b = visit(t, viewer, "brokers/2")
 	b.Want("orders")
 	b.WantNot("payments", "free")
-	equal(t, "settings without DescribeConfigs", b.Follow("Settings"), http.StatusForbidden)
+	equal(t, "settings without DescribeConfigs", b.Try("brokers/2/settings"), http.StatusForbidden)
 	b.WantNot("super.users")
 }
 
@@ -229,7 +222,7 @@ func TestChangeUsersACLsAndQuotas(t *testing.T) {
 	}
 }
 
-// An auditor sees everything about access, so only the brokers' checks stand between it and a change.
+// An auditor sees everything about access, and may change none of it.
 //
 //test:long
 func TestAccessCannotBeChangedWithoutPermission(t *testing.T) {

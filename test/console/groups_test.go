@@ -181,7 +181,7 @@ func TestGroupsReadOnly(t *testing.T) {
 
 func wantNoGroupChanges(t *testing.T, b *browser) {
 	t.Helper()
-	equal(t, "the status of a reset", b.Post("groups/analytics/reset", "plan", "clickstream 0 120 0"), http.StatusForbidden)
+	equal(t, "the status of a reset", b.Post("groups/analytics/reset", "plan", "clickstream 0 0"), http.StatusForbidden)
 	equal(t, "the status of a new setting", b.Post("groups/analytics/settings", "consumer.session.timeout.ms", "50000"), http.StatusForbidden)
 	equal(t, "the status of a deletion", b.Post("groups/analytics/delete", "confirm", "yes"), http.StatusForbidden)
 }
@@ -207,5 +207,5 @@ func TestGroupThatNeverCommits(t *testing.T) {
 	b.Go("groups/stopped")
 	b.Want("letters 0 – 2 10 0 0 s")
 	b.Go("groups/stopped/reset?to=earliest")
-	b.WantNot("will skip")
+	b.Want("It will get its first offset in 1 partition.") // and skip nothing
 }

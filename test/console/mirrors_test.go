@@ -48,6 +48,8 @@ func TestMirrors(t *testing.T) {
 	b.WantNot("Add partitions", "Empty")
 	b.Follow("old")
 	b.Reload("legacy-billing copied ready to move")
+	resetMirroredGroup(t, c, b)
+	b.Go("mirrors/old")
 	atSource("topic", "delete", "legacy-stock")
 	b.Reload("legacy-stock 2 stopped")
 	b.Want("legacy-orders 2 following 0", ": stopped: ")

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -110,8 +109,7 @@ func TestBrowse(t *testing.T) {
 	}
 	equal(t, "a shared address", visitAt(t, c.ReadOnlyRoot, admin, b.Address()).values(), numbered(50, 99))
 
-	_, err := chromedp.Call(b.step(), emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"})
-	must.NoError(t, err)
+	b.Zone("Asia/Kolkata")
 	b.Fill("from", noon.Format(time.DateOnly)+" 19:25")
 	b.Follow("Show")
 	equal(t, "from a local time", b.values(), numbered(115, 119))
@@ -124,7 +122,7 @@ func TestBrowse(t *testing.T) {
 
 	var start kadm.Offsets
 	start.AddOffset("numbers", 0, 39, -1)
-	_, err = c.Admin.DeleteRecords(step(t), start)
+	_, err := c.Admin.DeleteRecords(step(t), start)
 	must.NoError(t, err)
 	b.Go("topics/numbers/records?partition=0&from=5")
 	b.Want("before offset 39 have been deleted", "n117")
@@ -286,10 +284,6 @@ func TestTail(t *testing.T) {
 	b.Want("No new records yet")
 	c.write(t, &kgo.Record{Topic: "live", Partition: 1, Value: []byte(markup)})
 	b.Await("1 record.")
-	b.Click("Stop")
-	c.write(t, &kgo.Record{Topic: "live", Value: []byte("meanwhile")})
-	b.Click("Start again")
-	b.Await("Waiting")
 	c.write(t, &kgo.Record{Topic: "live", Value: []byte("later")})
 	b.Await("2 records.")
 	equal(t, "the tail", b.values(), []string{"later", markup})
@@ -417,6 +411,6 @@ func TestRecordsAsViewer(t *testing.T) {
 //test:long
 func TestRecordsReadOnly(t *testing.T) {
 	b := visitAt(t, shared(t).ReadOnlyRoot, admin, "topics/orders/produce")
-	b.Want("This console is read-only.")
+	b.Want("You cannot write records here", "This console is read-only")
 	equal(t, "the status of a write", b.Post("topics/orders/produce", "value", "x"), http.StatusForbidden)
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
@@ -16,6 +18,8 @@ import (
 	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/view/resets"
 )
 
 // resetFlags holds the flags of `group reset`.
@@ -64,7 +68,7 @@ every record from there on, even those that it had finished.`,
 			for i, name := range r.topics {
 				r.topics[i] = strings.TrimSpace(name)
 			}
-			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error { return r.run(ctx, cmd, adm, args[0], target) })
+			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return r.run(ctx, cmd, client, args[0], target) })
 		},
 	}
 	cmd.Flags().StringSliceVar(&r.topics, "topic", nil, "`name` of the topic; may be repeated")
@@ -76,13 +80,19 @@ every record from there on, even those that it had finished.`,
 	return cmd
 }
 
-func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, name string, target view.ResetTarget) error {
+func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, name string, target view.ResetTarget) error {
+	adm := kadm.NewClient(client)
 	var group view.GroupRef
 	var list []view.ResetOffset
+	var warnings []string
 	err := kafka.UntilAvailable(ctx, func() (err error) {
-		if group, err = view.ResolveGroup(ctx, adm, name, r.share); err == nil {
-			list, err = view.PlanReset(ctx, adm, group, r.topics, r.partitions, target)
+		if group, err = view.ResolveGroup(ctx, adm, name, r.share); err != nil {
+			return err
 		}
+		if list, err = view.PlanReset(ctx, client, group, r.topics, r.partitions, target); err != nil {
+			return err
+		}
+		warnings, err = resets.MirrorWarnings(ctx, client, name, list)
 		return err
 	})
 	if parse.IsAmbiguous(err) {
@@ -90,6 +100,9 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Clie
 	}
 	if err != nil {
 		return err
+	}
+	for _, warning := range warnings {
+		cli.Warnf(cmd, "%s", warning)
 	}
 	if !r.dryRun {
 		if list, err = view.CommitReset(ctx, adm, group, list); len(list) == 0 {
@@ -109,7 +122,15 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Clie
 	}
 	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), list, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
 	if r.dryRun && r.out.Format == "table" {
-		fmt.Fprintln(cmd.ErrOrStderr(), "dry run: nothing was changed")
+		explainDryRun(cmd.ErrOrStderr(), target, resets.Count(ctx, client, records.NewDecoder(), list))
 	}
 	return err
+}
+
+func explainDryRun(w io.Writer, target view.ResetTarget, effect resets.Effect) {
+	if at, ok := target.Time(); ok {
+		fmt.Fprintln(w, "these are the first offsets at or after", at.Format(time.RFC3339Nano))
+	}
+	fmt.Fprintln(w, "the group would", effect.Words(phrase.Plural))
+	fmt.Fprintln(w, "dry run: nothing was changed")
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/protocol"
 )
 
 // describeShareGroupOffsets answers DescribeShareGroupOffsets (key 90), v0 to v1. A group without topics stands for all
-// partitions that it has read. An offset or a lag that is not known is -1.
+// partitions that it has read. An offset or a lag that is not known is -1. lag.AskFinished adds the finished offsets.
 //
 //	v1  the lag, for which the coordinator asks the partitions' leaders (KIP-1226)
 func (a *shareAPI) describeShareGroupOffsets(ctx context.Context, s *Session, req *kmsg.DescribeShareGroupOffsetsRequest) (*kmsg.DescribeShareGroupOffsetsResponse, error) {
@@ -69,6 +70,9 @@ func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeS
 			p.ErrorCode, p.ErrorMessage = codeAndMessage(denied)
 			if state, read := states[key]; read && state.Start != progress.NoStart {
 				p.StartOffset, lags[key] = state.Start, append(lags[key], pendingLag{state, &p.Lag})
+				if lag.AsksFinished(&in) {
+					lag.AttachFinished(p, state.Position().Finished)
+				}
 				if partition := c.img.Partition(key.Topic, index); partition != nil {
 					p.LeaderEpoch = partition.LeaderEpoch
 				}

@@ -49,6 +49,8 @@ type Report struct {
 	Causes []causes.Cause `json:"causes,omitempty"`
 	// Running lists the brokers that are fenced although they run.
 	Running []int32 `json:"fenced_but_running,omitempty"`
+	// Unanswered lists the brokers that did not answer. Without a leader they are not fenced.
+	Unanswered []int32 `json:"-"`
 	// Logs says whether the metadata log and the loglets commit.
 	Logs commits.Logs `json:"logs,omitzero"`
 	// Log is nil if no broker has reported it.
@@ -161,6 +163,7 @@ var rules = []struct {
 func Judge(f Facts) Report {
 	report := Report{Healthy: true, Log: f.Log, Loglets: f.Replication.Loglets, Storage: f.Storage, Findings: []Finding{{Rule: "reachable", State: OK}}}
 	report.Causes, report.Logs = causes.Diagnose(f.Evidence), f.Evidence.Logs()
+	report.Unanswered = f.Evidence.Unanswered
 	for _, b := range f.Brokers {
 		if b.IsFenced && f.Evidence.Runs(b.NodeID) {
 			report.Running = append(report.Running, b.NodeID)

@@ -19,6 +19,14 @@ type Log struct{ Start, End int64 }
 // Run is a range of offsets that includes Last.
 type Run struct{ First, Last int64 }
 
+// Offsets counts the offsets of runs.
+func Offsets(runs []Run) (n int64) {
+	for _, r := range runs {
+		n += r.Last - r.First + 1
+	}
+	return n
+}
+
 // Position is a group's progress in one partition.
 type Position struct {
 	// Offset is the committed offset, the start offset of a share group, or None.
@@ -54,6 +62,25 @@ func (p Position) In(log Log) Lag {
 		records -= max(0, min(r.Last+1, log.End)-max(r.First, next))
 	}
 	return Lag{Records: records, Counted: 1}
+}
+
+// Move returns what a group would skip and read again if it continued at an offset of the log, with nothing finished
+// beyond that. The group must have an offset.
+func (p Position) Move(log Log, to int64) (skipped, repeated []Run) {
+	add := func(runs []Run, first, end int64) []Run {
+		if first >= end {
+			return runs
+		}
+		return append(runs, Run{first, end - 1})
+	}
+	next := min(max(p.Offset, log.Start), log.End)
+	repeated = add(repeated, to, next)
+	for _, r := range p.Finished {
+		skipped = add(skipped, next, min(r.First, to))
+		repeated = add(repeated, max(r.First, next, to), min(r.Last+1, log.End))
+		next = max(next, r.Last+1)
+	}
+	return add(skipped, next, to), repeated
 }
 
 // Lag is how far a group is behind in some partitions. The zero value covers none.

@@ -19,6 +19,9 @@ type comparison struct {
 	quoted   bool       // in JSON's quotes, so it equals only strings
 	number   *big.Float // nil unless text is a number
 	time     *time.Time // nil unless text is a time
+	// local is set if that time names no zone. It is then the reading of a clock in the zone of now, held as if in UTC.
+	local    bool
+	now      time.Time
 	contains finder
 	// refuse reports a field that the operand cannot be compared with.
 	refuse func(why string)
@@ -28,17 +31,33 @@ func (c *comparison) orders() bool { return strings.ContainsAny(c.operator, "<>"
 
 // with returns the comparison with another operator and operand.
 func (c *comparison) with(operator, text string) *comparison {
-	next := &comparison{path: c.path, operator: operator, text: text, quoted: c.quoted, contains: ignoringCase([]byte(text)), refuse: c.refuse}
+	next := &comparison{path: c.path, operator: operator, text: text, now: c.now, quoted: c.quoted, contains: ignoringCase([]byte(text)), refuse: c.refuse}
 	number := parseNumber([]byte(text))
 	if !c.quoted {
 		next.number = number
 	}
-	// Decoded records show their times in UTC. No record equals a time such as now, so that stays a word.
-	at, err := parse.Time(text, time.Now().UTC()) //nolint:forbidigo // a date
+	// No record equals a time such as now, so that stays a word.
+	at, err := parse.Time(text, c.now.UTC()) //nolint:forbidigo // a date
 	if err == nil && number == nil && (next.orders() || beginsWithYear([]byte(text))) {
-		next.time = &at
+		next.time, next.local = &at, lacksZone([]byte(text))
 	}
 	return next
+}
+
+func present() time.Time { return time.Now().UTC() } //nolint:forbidigo // a date
+
+// lacksZone reports whether a valid time is a date, with or without a time of day, that names no zone.
+func lacksZone(text []byte) bool {
+	return beginsWithYear(text) && !bytes.ContainsAny(text[min(len(text), len(time.DateOnly)):], "Zz+-Uu")
+}
+
+// instant returns the moment that the operand stands for.
+func (c *comparison) instant() time.Time {
+	t := *c.time
+	if !c.local {
+		return t
+	}
+	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), c.now.Location())
 }
 
 func (c *comparison) find(d document) (field, bool) {
@@ -164,8 +183,18 @@ func (c *comparison) refuseIfTime(value []byte) {
 	}
 }
 
-// timeIn reads a field as an ISO 8601 time or a Unix time.
+// timeIn returns the time in a field, in the form of c.time. If both lack a zone, they are compared as they are written.
 func (c *comparison) timeIn(value []byte, isString bool) (time.Time, bool) {
+	at, ok := c.readTime(value, isString)
+	if !ok || !c.local || lacksZone(value) {
+		return at, ok
+	}
+	_, east := at.In(c.now.Location()).Zone()
+	return at.Add(time.Duration(east) * time.Second), true
+}
+
+// readTime reads a field as an ISO 8601 time or a Unix time.
+func (c *comparison) readTime(value []byte, isString bool) (time.Time, bool) {
 	const minUnixTime = 1e8 // a smaller number may count days, as Connect's dates do, or spell one, as in 20260131
 	n := parseNumber(value)
 	if n == nil {

@@ -1,6 +1,10 @@
 package records
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"time"
+)
 
 // test is a condition or a part of one.
 type test interface {
@@ -58,6 +62,8 @@ func (e *ConditionError) Warning() string {
 type condition struct {
 	test        test
 	ambiguities []*ambiguity
+	times       []time.Time // the operands that are times
+	unseen      [][]string  // the paths that no document has had
 	// err is set once a field could not be compared with its operand.
 	err error
 }
@@ -71,6 +77,7 @@ func (c *condition) find(b []byte) (at, length int) {
 	for _, a := range c.ambiguities {
 		a.observe(d)
 	}
+	c.unseen = slices.DeleteFunc(c.unseen, d.has)
 	f, ok := c.test.find(d)
 	if !ok || c.err != nil {
 		return -1, 0

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -53,11 +54,16 @@ type conditionParser struct {
 	text, rest string
 	open       int         // parentheses
 	previous   *comparison // the last one with an operator
+	now        time.Time
 	result     *condition
 }
 
-func parseCondition(text string) (_ *condition, err error) {
-	p := &conditionParser{text: text, rest: text, result: new(condition)}
+// parseCondition takes now as in Query.
+func parseCondition(text string, now time.Time) (_ *condition, err error) {
+	if now.IsZero() {
+		now = present()
+	}
+	p := &conditionParser{text: text, rest: text, now: now, result: new(condition)}
 	if p.result.test, err = p.alternatives(); err != nil {
 		return nil, err
 	}
@@ -109,8 +115,10 @@ func (p *conditionParser) term() (test, error) {
 	case path == nil:
 		return nil, p.errorAt(rest, "the name of a field is expected, as in customer.name = Ada")
 	case compares:
-		return p.compared(&comparison{path: path})
+		p.result.unseen = append(p.result.unseen, path)
+		return p.compared(&comparison{path: path, now: p.now})
 	case p.rest == "" || p.rest[0] == ')' || patterns().keyword.MatchString(p.rest):
+		p.result.unseen = append(p.result.unseen, path)
 		return p.lone(&comparison{path: path}, start[:len(start)-len(rest)], start)
 	}
 	return nil, p.errorAt(p.rest, needsOperator)
@@ -169,7 +177,7 @@ func (p *conditionParser) compared(c *comparison) (test, error) {
 	c.refuse = func(why string) { p.result.err = p.errorAt(start, why) }
 	if text, rest, ok := readQuoted(start); ok {
 		c.quoted = start[0] == '"'
-		p.previous, p.rest = c.with(c.operator, text), rest
+		p.accept(c.with(c.operator, text), rest)
 		p.suspectType(p.previous, start)
 		return p.previous, nil
 	}
@@ -181,12 +189,20 @@ func (p *conditionParser) compared(c *comparison) (test, error) {
 	if text == "" || patterns().keyword.MatchString(start) && beginsComparison(strings.TrimLeft(start, "andorANDOR&|")) {
 		return nil, p.errorAt(start, "a value is expected, as in status = paid or note = ''")
 	}
-	p.previous, p.rest = c.with(c.operator, text), start[end:]
+	p.accept(c.with(c.operator, text), start[end:])
 	t := p.unquoted(p.previous, start)
 	if t == p.previous { // and not also total = 150 and coupon
 		p.suspectType(p.previous, start)
 	}
 	return t, nil
+}
+
+// accept moves past a complete comparison.
+func (p *conditionParser) accept(c *comparison, rest string) {
+	p.previous, p.rest = c, rest
+	if c.time != nil && c.operator != "~" {
+		p.result.times = append(p.result.times, c.instant())
+	}
 }
 
 // endOfUnquoted returns the length of a value without quotes. It may have blanks, and even the words and and or.

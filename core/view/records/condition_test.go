@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/test/must"
 )
@@ -130,6 +131,24 @@ func TestRowsOfConnect(t *testing.T) {
 	for _, wrong := range []string{"a = 1", "a[", strings.Repeat("a,", maxColumns+1)} {
 		if _, err := ParseColumns(wrong); err == nil {
 			t.Errorf("the columns %q are accepted", wrong)
+		}
+	}
+}
+
+func TestConditionInAZone(t *testing.T) {
+	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.FixedZone("", 3600))
+	const value = `{"at":"2026-01-30T23:30:00Z","ms":1769815800000,"wall":"2026-01-31 00:30","day":"2026-01-31"}`
+	for where, want := range map[string]bool{
+		"at = 2026-01-31 0:30": true, "ms = 2026-01-31 00:30": true, "wall = 2026-01-31 00:30": true, "at = 2026-01-30 23:30Z": true,
+		"at = 2026-01-31": true, "day = 2026-01-31": true, "at > -12h": true,
+		"at = 2026-01-30 23:30": false, "at <= 2026-01-30": false, "day < 2026-01-31": false, "at > -11h": false,
+	} {
+		m, err := Query{Where: where, Now: now}.Compile()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, found := m.Find(&Record{Value: []byte(value)}); found != want || len(m.Times()) != 1 {
+			t.Errorf("%s: got %v with the times %v", where, found, m.Times())
 		}
 	}
 }

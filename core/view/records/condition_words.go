@@ -99,7 +99,7 @@ const joinExample = "as in status = 'paid' or status = 'open'"
 
 // probe returns a test for a value in the field of c. It refuses nothing.
 func probe(c *comparison, text string) test {
-	quiet, operator := comparison{path: c.path, refuse: func(string) {}}, "="
+	quiet, operator := comparison{path: c.path, now: c.now, refuse: func(string) {}}, "="
 	if c.operator == "~" {
 		operator = "~"
 	}

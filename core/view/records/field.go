@@ -96,6 +96,13 @@ func (d document) at(path []string, elements bool) iter.Seq[field] {
 	return func(yield func(field) bool) { d.follow(root, path, elements, maxSteps, yield) }
 }
 
+func (d document) has(path []string) bool {
+	for range d.at(path, false) {
+		return true
+	}
+	return false
+}
+
 // follow reports whether yield wants more.
 func (d document) follow(f field, path []string, elements bool, arrays int, yield func(field) bool) bool {
 	isArray := d.bytes[f.from] == '['

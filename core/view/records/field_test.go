@@ -2,6 +2,7 @@ package records
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/core/view/schemas"
 )
@@ -55,7 +56,7 @@ func FuzzWhere(f *testing.F) {
 	f.Add("items[1].tags ~ o", []byte(order))
 	f.Add(`"\n" >= -1e3`, []byte("\x00\x00\x00\x00\x01[[{\"\\n\":\"1\"}]]"))
 	f.Fuzz(func(t *testing.T, where string, value []byte) {
-		if c, err := parseCondition(where); err == nil {
+		if c, err := parseCondition(where, time.Time{}); err == nil {
 			if at, length := c.find(value); at >= 0 && (length <= 0 || at+length > len(value)) {
 				t.Errorf("got %d bytes at %d of %d", length, at, len(value))
 			}

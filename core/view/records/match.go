@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/core/view/schemas"
@@ -27,6 +29,9 @@ type Query struct {
 	// optionally one of = != < <= > >= ~ with an operand. Several are joined by and and or.
 	// A record must meet both it and Text, of which one may be empty.
 	Where string
+	// Now is what a time such as -2h in Where counts from, and its zone is that of a time without one. The zero value
+	// means the present, in UTC.
+	Now time.Time
 }
 
 // Matcher applies a Query. It is not safe for concurrent use.
@@ -55,7 +60,7 @@ func (q Query) Compile() (*Matcher, error) {
 		}
 	}
 	if q.Where != "" {
-		c, err := parseCondition(q.Where)
+		c, err := parseCondition(q.Where, q.Now)
 		if err != nil {
 			return nil, err
 		}
@@ -176,6 +181,27 @@ func (m *Matcher) Doubt() (doubt *ConditionError) {
 		}
 	}
 	return doubt
+}
+
+// Times returns the times that the condition compares fields with.
+func (m *Matcher) Times() []time.Time {
+	if m.field == nil {
+		return nil
+	}
+	return m.field.times
+}
+
+// Unseen returns the fields of the condition that no record has had so far.
+func (m *Matcher) Unseen() (names []string) {
+	if m.field == nil {
+		return nil
+	}
+	for _, path := range m.field.unseen {
+		if name := strings.Join(path, "."); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (m *Matcher) meetsCondition(r *Record) bool {

@@ -99,6 +99,9 @@ func Open(ctx context.Context, client *kgo.Client, decoder *Decoder, budget *Bud
 	return r, r.checkAccess(ctx)
 }
 
+// TopicID returns the id of the topic, which differs from that of an earlier topic with its name.
+func (r *Reader) TopicID() [16]byte { return r.topicID }
+
 // lookUp returns a topic's metadata, with the partitions in order. It asks the first seed, since the client might
 // choose a broker that hangs.
 func lookUp(ctx context.Context, client *kgo.Client, name string) (topic kmsg.MetadataResponseTopic, err error) {

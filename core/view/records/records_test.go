@@ -279,24 +279,31 @@ func testScan(f fixture) {
 func testTail(f fixture) {
 	f.write(f.client, 0, 2, inOrder)
 	tail := f.open(records.Scope{}, ample).Tail()
-	poll := func(want []string, skipped int64) {
+	poll := func(want []string, gaps ...records.Gap) {
 		f.Helper()
 		a, err := tail.Poll(f.Context(), 0, 4)
 		f.must(err)
-		f.equal("arrivals", []any{places(a.Records), a.Skipped}, []any{want, skipped})
+		f.equal("arrivals", []any{places(a.Records), a.Gaps}, []any{want, gaps})
 	}
-	poll(nil, 0)
+	poll(nil)
 	f.write(f.client, 0, 2, func(i int) int { return 9 - i })
 	f.write(f.client, 1, 1, inOrder)
-	poll([]string{"1.0", "0.2", "0.3"}, 0)
+	poll([]string{"1.0", "0.2", "0.3"})
 	f.write(f.client, 2, 100, inOrder)
-	poll([]string{"2.96", "2.97", "2.98", "2.99"}, 96)
-	poll(nil, 0)
+	poll([]string{"2.96", "2.97", "2.98", "2.99"}, records.Gap{Partition: 2, To: 96, Cause: records.TooMany})
+	poll(nil)
 	_, err := kadm.NewClient(f.client).UpdatePartitions(f.Context(), 4, f.topic)
 	f.must(err)
 	f.client.PurgeTopicsFromClient(f.topic)
 	f.write(f.client, 3, 2, inOrder)
-	poll([]string{"3.0", "3.1"}, 0)
+	poll([]string{"3.0", "3.1"})
+
+	stopped := tail.Cursor()
+	f.write(f.client, 3, 3, inOrder)
+	_, err = kadm.NewClient(f.client).DeleteRecords(f.Context(), kadm.Offsets{f.topic: {3: {Topic: f.topic, Partition: 3, At: 4}}})
+	f.must(err)
+	tail = f.open(records.Scope{}, ample).TailFrom(stopped)
+	poll([]string{"3.4"}, records.Gap{Partition: 3, From: 2, To: 4, Cause: records.Deleted})
 	_, err = kadm.NewClient(f.client).DeleteTopic(f.Context(), f.topic)
 	f.must(err)
 	if _, err := tail.Poll(f.Context(), 0, 4); !errors.Is(err, kerr.UnknownTopicOrPartition) {

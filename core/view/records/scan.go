@@ -51,23 +51,50 @@ type Scan struct {
 
 // Scan prepares to read a range.
 func (r *Reader) Scan(ctx context.Context, of Range) *Scan {
-	s := &Scan{reader: r, Next: of.Resume, from: r.Locate(ctx, of.From), to: make(Cursor, len(r.Partitions))}
-	if of.Until != nil {
-		s.to = r.Locate(ctx, of.Until.Inclusive())
+	return r.scanBetween(r.Locate(ctx, of.From), r.endOf(ctx, of), of.Resume)
+}
+
+// ScanNewest is like Scan, for the page with the newest records of the range. It ignores of.From.
+func (r *Reader) ScanNewest(ctx context.Context, of Range, size int) (*Scan, error) {
+	to := r.endOf(ctx, of)
+	page, err := r.Page(ctx, to, Backward, size)
+	if err != nil {
+		return nil, err
 	}
+	if page.Limit != nil {
+		return nil, page.Limit
+	}
+	from := page.Older
+	if from == nil {
+		from = r.Locate(ctx, view.ResetTarget{})
+	}
+	return r.scanBetween(from, to, of.Resume), nil
+}
+
+// endOf returns the offsets before which a range ends.
+func (r *Reader) endOf(ctx context.Context, of Range) Cursor {
+	if of.Until != nil {
+		return r.Locate(ctx, of.Until.Inclusive())
+	}
+	to := make(Cursor, len(r.Partitions))
+	for i := range r.Partitions {
+		to[i] = r.end(&r.Partitions[i])
+	}
+	return to
+}
+
+func (r *Reader) scanBetween(from, to Cursor, resume Place) *Scan {
+	s := &Scan{reader: r, Next: resume, from: from, to: to}
 	for i := range r.Partitions {
 		p := &r.Partitions[i]
-		if of.Until == nil {
-			s.to[i] = r.end(p)
-		}
 		if p.Err != nil || s.to[i] < s.from[i] {
 			s.to[i] = s.from[i]
 		}
 		first := s.from[i]
-		if p.ID < of.Resume.Partition {
+		if p.ID < resume.Partition {
 			s.from[i] = s.to[i]
-		} else if p.ID == of.Resume.Partition {
-			s.from[i] = min(max(first, of.Resume.Offset), s.to[i])
+		} else if p.ID == resume.Partition {
+			s.from[i] = min(max(first, resume.Offset), s.to[i])
 		}
 		s.Done, s.Total = s.Done+s.from[i]-first, s.Total+s.to[i]-first
 	}

@@ -46,17 +46,6 @@ func Section() frame.Section {
 	return frame.Section{Name: "access", Files: files, Nav: []frame.Link{{Text: "Access", URL: "access"}}, Routes: routes}
 }
 
-// checkOffer refuses a form that the person could not submit. It leaves a submitted one to the broker.
-func checkOffer(r *frame.Request, needs acl.Operation) error {
-	switch {
-	case r.ReadOnly():
-		return frame.ErrReadOnly
-	case r.HTTP.Method != http.MethodPost && !r.May(needs, acl.TheCluster):
-		return frame.Errorf(http.StatusForbidden, "that needs the permission %s on the cluster, which %s does not have", needs, r.Principal)
-	}
-	return nil
-}
-
 func invalid(format string, args ...any) error {
 	return frame.Errorf(http.StatusUnprocessableEntity, format, args...)
 }
@@ -86,6 +75,7 @@ func (l list[Row]) IsSuper(principal string) bool { return slices.Contains(l.Sup
 
 // renderList shows a table. If the person has the permission, it adds a column for changes, and a button.
 func renderList[Row any](r *frame.Request, template string, rows []Row, super []string, needs acl.Operation, add frame.Link, spec frame.TableSpec[Row]) error {
+	spec.Stacked = true
 	if !r.MayChange(needs, acl.TheCluster) {
 		return render(r, template, list[Row]{Table: frame.NewTable(r, rows, spec), SuperUsers: super})
 	}
@@ -94,7 +84,11 @@ func renderList[Row any](r *frame.Request, template string, rows []Row, super []
 }
 
 func render(r *frame.Request, template string, data any, actions ...frame.Link) error {
-	tabs := []frame.Link{{Text: "Users", URL: "access"}, {Text: "ACLs", URL: "access/acls"}, {Text: "Quotas", URL: "access/quotas"}}
+	tabs := []frame.Link{
+		{Text: "Users", URL: "access", Needs: acl.Describe, On: acl.TheCluster},
+		{Text: "ACLs", URL: "access/acls", Needs: acl.Describe, On: acl.TheCluster},
+		{Text: "Quotas", URL: "access/quotas", Needs: acl.DescribeConfigs, On: acl.TheCluster},
+	}
 	return r.Render(frame.Page{Template: template, Title: "Access", Tabs: tabs, Data: data, Actions: actions})
 }
 
@@ -139,7 +133,8 @@ type ruleKey struct {
 	Prefixed, Deny  bool
 }
 
-func listACLs(ctx context.Context, r *frame.Request) error {
+// askACLs returns all ACLs, or an error that matches kerr.SecurityDisabled.
+func askACLs(ctx context.Context, r *frame.Request) (*kmsg.DescribeACLsResponse, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
@@ -147,6 +142,11 @@ func listACLs(ctx context.Context, r *frame.Request) error {
 	if err == nil {
 		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
+	return resp, err
+}
+
+func listACLs(ctx context.Context, r *frame.Request) error {
+	resp, err := askACLs(ctx, r)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return render(r, "no-authorizer", nil)
 	}
@@ -154,7 +154,7 @@ func listACLs(ctx context.Context, r *frame.Request) error {
 		return failure.Of("list the ACLs", err)
 	}
 	return renderList(r, "acls", rules(resp.Resources), superUsers(ctx, r), acl.Alter, frame.Link{Text: "New rule", URL: "access/acls/new"}, frame.TableSpec[rule]{
-		Noun: "rule", Sort: "principal",
+		Noun: "rule", Sort: "principal", Only: func(x rule) string { return x.Principal },
 		Text: func(x rule) string {
 			return strings.Join(append([]string{x.Principal, x.Type.String(), x.Resource, x.Host}, x.Operations...), " ")
 		},
@@ -199,6 +199,11 @@ type entityPart struct {
 	Named, Default bool // neither, if the quota does not depend on it
 }
 
+// partNamed takes nil for the default.
+func partNamed(name *string) entityPart {
+	return entityPart{Name: *cmp.Or(name, new("")), Named: name != nil, Default: name == nil}
+}
+
 // Shown returns the rate with its unit.
 func (l limit) Shown() string {
 	exact := strconv.FormatFloat(l.Rate, 'f', -1, 64)
@@ -211,23 +216,31 @@ func (l limit) Shown() string {
 	return exact + "/s"
 }
 
-func listQuotas(ctx context.Context, r *frame.Request) error {
+func askQuotas(ctx context.Context, r *frame.Request) ([]limit, error) {
 	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, r.Local())
 	if err == nil {
 		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		return failure.Of("list the quotas", err)
+		return nil, failure.Of("list the quotas", err)
 	}
 	var limits []limit
 	for _, e := range resp.Entries {
 		parts := map[string]entityPart{}
 		for _, p := range e.Entity {
-			parts[p.Type] = entityPart{Name: *cmp.Or(p.Name, new("")), Named: p.Name != nil, Default: p.Name == nil}
+			parts[p.Type] = partNamed(p.Name)
 		}
 		for _, v := range e.Values {
 			limits = append(limits, limit{parts[quota.UserType], parts[quota.ClientIDType], v.Key, v.Value})
 		}
+	}
+	return limits, nil
+}
+
+func listQuotas(ctx context.Context, r *frame.Request) error {
+	limits, err := askQuotas(ctx, r)
+	if err != nil {
+		return err
 	}
 	slices.SortStableFunc(limits, func(a, b limit) int {
 		return cmp.Or(cmp.Compare(a.Client.Name, b.Client.Name), cmp.Compare(a.Key, b.Key))

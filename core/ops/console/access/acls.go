@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
@@ -92,13 +94,17 @@ func inWords(bindings []acl.Binding) []string {
 }
 
 func addACLs(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.Alter); err != nil {
+	if err := r.Require(acl.Alter, acl.TheCluster); err != nil {
 		return err
 	}
-	if r.HTTP.Method != http.MethodPost {
-		return r.Render(below("add-acl", "New rule", aclForm{}, nil))
+	if _, err := askACLs(ctx, r); errors.Is(err, kerr.SecurityDisabled) {
+		return failure.Of("add a rule", err)
 	}
 	f := aclForm{r.HTTP.PostForm}
+	// The form has no facts: a rule replaces nothing, and may name a user or a topic that does not exist yet.
+	if err := r.About(); err != nil || !r.Submitted() {
+		return r.Render(below("add-acl", "New rule", f, err))
+	}
 	bindings, err := f.bindings()
 	if err != nil {
 		return r.Render(below("add-acl", "New rule", f, err))
@@ -157,17 +163,31 @@ func removed(r *frame.Request) (all []acl.Binding, err error) {
 	return all, nil
 }
 
+func noSuchRule() error {
+	return frame.Errorf(http.StatusNotFound, "there is no such rule; it may have been removed already")
+}
+
 func removeACLs(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.Alter); err != nil {
+	if err := r.Require(acl.Alter, acl.TheCluster); err != nil {
 		return err
 	}
 	bindings, err := removed(r)
 	if err != nil {
 		return err
 	}
+	resp, err := askACLs(ctx, r)
+	if err != nil {
+		return failure.Of("look up the rule", err)
+	}
+	present := bindingsOf(resp)
+	bindings = slices.DeleteFunc(bindings, func(b acl.Binding) bool { return !slices.Contains(present, b) })
+	if len(bindings) == 0 {
+		return noSuchRule()
+	}
 	c := frame.Confirmation{
 		Title: "Remove this rule?", Button: "Remove the rule", Cancel: "access/acls", Items: inWords(bindings),
-		Text: "The change applies at once to running clients, and to you. With allow.everyone.if.no.acl.found, a resource that loses its last rule is open to everyone. It removes:",
+		About: []frame.Fact{{Name: "rule", Value: inWords(bindings), Otherwise: "the rule's operations have changed"}},
+		Text:  "The change applies at once to running clients, and to you. With allow.everyone.if.no.acl.found, a resource that loses its last rule is open to everyone. It removes:",
 	}
 	if !r.Confirmed(c) {
 		return r.Confirm(c)
@@ -177,7 +197,7 @@ func removeACLs(ctx context.Context, r *frame.Request) error {
 	case err != nil:
 		return failure.Of("remove the rule", err)
 	case matched == 0:
-		return frame.Errorf(http.StatusNotFound, "there is no such rule; it may have been removed already")
+		return noSuchRule()
 	}
 	return r.Done("access/acls", fmt.Sprintf("Removed: %s.", strings.Join(inWords(bindings), "; ")))
 }

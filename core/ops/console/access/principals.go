@@ -63,7 +63,7 @@ func remarkOnUser(ctx context.Context, r *frame.Request, name string) string {
 }
 
 // grantsOf returns the ACLs that allow a user something by name. There are none while ACLs are turned off.
-func grantsOf(ctx context.Context, broker kmsg.Requestor, user string) (all []acl.Binding, err error) {
+func grantsOf(ctx context.Context, broker kmsg.Requestor, user string) ([]acl.Binding, error) {
 	if user == acl.Wildcard { // those are everyone's
 		return nil, nil
 	}
@@ -77,11 +77,15 @@ func grantsOf(ctx context.Context, broker kmsg.Requestor, user string) (all []ac
 	if err != nil {
 		return nil, failure.Of("list the ACLs of "+user, err)
 	}
+	return bindingsOf(resp), nil
+}
+
+func bindingsOf(resp *kmsg.DescribeACLsResponse) (all []acl.Binding) {
 	for _, r := range resp.Resources {
 		pattern := acl.Pattern{Type: acl.ResourceType(r.ResourceType), Kind: acl.PatternType(r.ResourcePatternType), Name: r.ResourceName}
 		for _, a := range r.ACLs {
 			all = append(all, acl.Binding{Pattern: pattern, Principal: a.Principal, Host: a.Host, Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.PermissionType)})
 		}
 	}
-	return all, nil
+	return all
 }

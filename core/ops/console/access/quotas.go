@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +20,10 @@ import (
 )
 
 // quotaForm sets one quota. Its fields user and client are names, and user-is and client-is say whether they count.
-type quotaForm struct{ url.Values }
+type quotaForm struct {
+	url.Values
+	Action string
+}
 
 // Kinds returns the quotas.
 func (quotaForm) Kinds() []quota.Kind {
@@ -37,12 +41,12 @@ func (f quotaForm) Parts() []quotaPart {
 // EditURL leads to the form with this quota in it.
 func (l limit) EditURL() string {
 	return frame.Query("access/quotas/set", "user-is", l.User.is(), "user", l.User.Name, "client-is", l.Client.is(), "client", l.Client.Name,
-		"quota", l.Key, "rate", strconv.FormatFloat(l.Rate, 'f', -1, 64))
+		"quota", l.Key)
 }
 
 // RemoveURL leads to the confirmation.
 func (l limit) RemoveURL() string {
-	return strings.Replace(frame.Query(l.EditURL(), "rate", ""), "/set", "/remove", 1)
+	return strings.Replace(l.EditURL(), "/set", "/remove", 1)
 }
 
 func (p entityPart) is() string {
@@ -97,64 +101,142 @@ func alterQuota(ctx context.Context, r *frame.Request, e quota.Entity, op kmsg.A
 	return described("change the quota", err)
 }
 
+// storedQuota is the present value of a quota.
+type storedQuota struct {
+	entity quota.Entity
+	kind   quota.Kind
+	limit  // zero unless it exists
+	exists bool
+}
+
+func (q storedQuota) String() string { return fmt.Sprintf("%s of %s", q.kind, q.entity) }
+
+func (q storedQuota) fact(name string) frame.Fact {
+	f := frame.Fact{Name: name, Value: []any{q.String(), q.exists, q.Rate}, Otherwise: fmt.Sprintf("%s was removed", q)}
+	if q.exists {
+		f.Otherwise = fmt.Sprintf("%s has become %s", q, q.Shown())
+	}
+	return f
+}
+
+// lookUp returns the quota that the form names.
+func (f quotaForm) lookUp(ctx context.Context, r *frame.Request) (q storedQuota, err error) {
+	if q.entity, q.kind, err = f.subject(); err != nil {
+		return q, err
+	}
+	var user, client entityPart
+	for entityType, name := range q.entity.Parts {
+		if entityType == quota.UserType {
+			user = partNamed(name)
+		} else {
+			client = partNamed(name)
+		}
+	}
+	all, err := askQuotas(ctx, r) // whoever may alter quotas may describe them
+	at := slices.IndexFunc(all, func(l limit) bool { return l.User == user && l.Client == client && l.Key == q.kind.String() })
+	if at >= 0 {
+		q.limit, q.exists = all[at], true
+	}
+	return q, err
+}
+
+// setQuota shows its form, and takes it. The address may name a quota, whose value the form then begins with.
 func setQuota(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.AlterConfigs); err != nil {
+	if err := r.Require(acl.AlterConfigs, acl.TheCluster); err != nil {
 		return err
 	}
-	if r.HTTP.Method != http.MethodPost {
-		return r.Render(below("set-quota", "Set a quota", quotaForm{r.HTTP.URL.Query()}, nil))
-	}
-	f := quotaForm{r.HTTP.PostForm}
-	if id := f.Get("client"); strings.ContainsAny(id, ",*") || parse.Clean(id) != id {
-		c := frame.Confirmation{
-			Title: "Use this exact client id?", Button: "Set the quota", Cancel: "access/quotas/set?" + f.Encode(), Items: []string{strconv.Quote(id)},
-			Text: "It is taken as one exact name, including its commas, stars, quotes and spaces. The quota applies only to clients that send:",
+	f := quotaForm{r.HTTP.URL.Query(), r.Self()}
+	show := func(problem error) error { return r.Render(below("set-quota", "Set a quota", f, problem)) }
+	var edited storedQuota
+	var facts []frame.Fact
+	if _, _, err := f.subject(); err == nil {
+		if edited, err = f.lookUp(ctx, r); err != nil {
+			return err
 		}
+		facts = append(facts, edited.fact("edited"))
+	}
+	if edited.exists && !f.Has("rate") {
+		f.Set("rate", strconv.FormatFloat(edited.Rate, 'f', -1, 64))
+	}
+	if r.Submitted() {
+		f.Values = r.HTTP.PostForm
+	}
+	if err := r.About(facts...); err != nil || !r.Submitted() {
+		return show(err)
+	}
+	old, rate, err := f.read(ctx, r)
+	if err != nil {
+		return show(err)
+	}
+	shown := limit{Key: old.kind.String(), Rate: rate}.Shown()
+	replaced := old.fact("replaced")
+	if c, needed := f.confirmation(old, edited, shown); needed || r.Changed(replaced) {
+		c.About = append([]frame.Fact{replaced}, facts...)
 		if !r.Confirmed(c) {
 			return r.Confirm(c)
 		}
 	}
-	notice, err := f.save(ctx, r)
-	if err != nil {
-		return r.Render(below("set-quota", "Set a quota", f, err))
+	if err := alterQuota(ctx, r, old.entity, kmsg.AlterClientQuotasRequestEntryOp{Key: old.kind.String(), Value: rate}); err != nil {
+		return show(err)
 	}
-	return r.Done("access/quotas", notice)
+	return r.Done("access/quotas", fmt.Sprintf("Set %s to %s.%s", old, shown, remarkOnUser(ctx, r, old.entity.User.Value)))
 }
 
-func (f quotaForm) save(ctx context.Context, r *frame.Request) (notice string, err error) {
-	e, kind, err := f.subject()
-	if err != nil {
-		return "", err
+// read checks a submitted form, and returns the quota that it would replace.
+func (f quotaForm) read(ctx context.Context, r *frame.Request) (old storedQuota, rate float64, err error) {
+	if old, err = f.lookUp(ctx, r); err != nil {
+		return old, 0, err
 	}
-	if err := acl.CheckUserName(e.User.Value); err != nil {
-		return "", invalid("the %w", err)
+	if err := acl.CheckUserName(old.entity.User.Value); err != nil {
+		return old, 0, invalid("the %w", err)
 	}
-	rate, err := kind.ParseRate(f.Get("rate"))
-	if err != nil {
-		return "", invalid("%w", err)
+	if rate, err = old.kind.ParseRate(f.Get("rate")); err != nil {
+		return old, 0, invalid("%w", err)
 	}
-	notice = fmt.Sprintf("Set %s of %s to %s.%s", kind, e, limit{Key: kind.String(), Rate: rate}.Shown(), remarkOnUser(ctx, r, e.User.Value))
-	return notice, alterQuota(ctx, r, e, kmsg.AlterClientQuotasRequestEntryOp{Key: kind.String(), Value: rate})
+	return old, rate, nil
+}
+
+// confirmation asks before a value is replaced that the form has not shown, and about a client id that looks mistyped.
+func (f quotaForm) confirmation(old, edited storedQuota, rate string) (c frame.Confirmation, needed bool) {
+	fields := url.Values{}
+	for _, name := range []string{"user-is", "user", "client-is", "client", "quota", "rate"} {
+		fields.Set(name, f.Get(name))
+	}
+	c = frame.Confirmation{Button: "Set the quota", Cancel: "access/quotas/set?" + fields.Encode()}
+	switch id := f.Get("client"); {
+	case old.exists && old != edited:
+		c.Title, c.Text = "Replace this quota?", fmt.Sprintf("This sets it to %s. It is now:", rate)
+		c.Items = []string{fmt.Sprintf("%s: %s", old, old.Shown())}
+	case strings.ContainsAny(id, ",*") || parse.Clean(id) != id:
+		c.Title, c.Items = "Use this exact client id?", []string{strconv.Quote(id)}
+		c.Text = "It is taken as one exact name, including its commas, stars, quotes and spaces. The quota applies only to clients that send:"
+	default: // the quota that an earlier question has shown may have been removed
+		c.Title, c.Text = "Set this quota?", fmt.Sprintf("This sets %s to %s.", old, rate)
+		return c, false
+	}
+	return c, true
 }
 
 func removeQuota(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.AlterConfigs); err != nil {
+	if err := r.Require(acl.AlterConfigs, acl.TheCluster); err != nil {
 		return err
 	}
-	e, kind, err := quotaForm{r.HTTP.URL.Query()}.subject()
+	q, err := quotaForm{Values: r.HTTP.URL.Query()}.lookUp(ctx, r)
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("%s of %s", kind, e)
+	if !q.exists {
+		return frame.Errorf(http.StatusNotFound, "there is no %s; it may have been removed already", q)
+	}
 	c := frame.Confirmation{
-		Title: "Remove this quota?", Button: "Remove the quota", Cancel: "access/quotas", Items: []string{what},
-		Text: "A more general quota then applies, or none. It removes:",
+		Title: "Remove this quota?", Button: "Remove the quota", Cancel: "access/quotas", Items: []string{fmt.Sprintf("%s: %s", q, q.Shown())},
+		Text: "A more general quota then applies, or none. It removes:", About: []frame.Fact{q.fact("removed")},
 	}
 	if !r.Confirmed(c) {
 		return r.Confirm(c)
 	}
-	if err := alterQuota(ctx, r, e, kmsg.AlterClientQuotasRequestEntryOp{Key: kind.String(), Remove: true}); err != nil {
+	if err := alterQuota(ctx, r, q.entity, kmsg.AlterClientQuotasRequestEntryOp{Key: q.kind.String(), Remove: true}); err != nil {
 		return err
 	}
-	return r.Done("access/quotas", "Removed "+what+".")
+	return r.Done("access/quotas", fmt.Sprintf("Removed %s.", q))
 }

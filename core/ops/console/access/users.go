@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -70,18 +69,25 @@ func newUser(ctx context.Context, r *frame.Request) error {
 
 func changePassword(ctx context.Context, r *frame.Request) error {
 	name := r.Name("user")
-	return passwordForm{Name: name, Action: r.Self(), Own: r.Principal == acl.UserPrefix+name}.serve(ctx, r)
+	return passwordForm{Name: name, Action: r.Self(), Own: r.LoggedInWithPassword(name)}.serve(ctx, r)
 }
 
 func (f passwordForm) serve(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.Alter); err != nil {
+	if err := r.Require(acl.Alter, acl.TheCluster); err != nil {
 		return err
 	}
 	if !r.Confidential() {
 		return frame.Errorf(http.StatusForbidden, "the password would cross the network unencrypted; set admin/tls on this node, open the console through localhost (a container's published port does not count), or use quorate user")
 	}
-	if r.HTTP.Method != http.MethodPost {
-		return r.Render(f.page(nil))
+	var facts []frame.Fact // a new user has none, and save refuses a name that is taken
+	if !f.New {
+		if err := checkUser(ctx, r, f.Name); err != nil {
+			return err
+		}
+		facts = append(facts, userFact(r, f.Name))
+	}
+	if err := r.About(facts...); err != nil || !r.Submitted() {
+		return r.Render(f.page(err))
 	}
 	if err := f.save(ctx, r); err != nil {
 		return r.Render(f.page(err))
@@ -89,7 +95,28 @@ func (f passwordForm) serve(ctx context.Context, r *frame.Request) error {
 	if f.New {
 		return announceUser(ctx, r, f.Name)
 	}
-	return r.Done("access", fmt.Sprintf("Changed the password of %s.", f.Name))
+	notice := fmt.Sprintf("Changed the password of %s.", f.Name)
+	if f.Own {
+		return r.DoneWithoutLogin("access", "Your password was changed. Log in with the new one.", notice)
+	}
+	return r.Done("access", notice)
+}
+
+func checkUser(ctx context.Context, r *frame.Request, name string) error {
+	has, err := credentialsOf(ctx, r, name)
+	if err == nil && len(has) == 0 {
+		return noSuchUser(name)
+	}
+	return err
+}
+
+// userFact identifies a user by its password. No Kafka request tells a user from a later one of the same name.
+func userFact(r *frame.Request, name string) frame.Fact {
+	img, _ := r.Metadata()
+	return frame.Fact{
+		Name: "user", Value: auth.Credentials(img.ScramCredential).Fingerprint(name),
+		Otherwise: fmt.Sprintf("user %s has got a new password, or was deleted and created again,", name),
+	}
 }
 
 // announceUser leads to the ACLs that a new user has from the start, where they can be removed.
@@ -100,7 +127,7 @@ func announceUser(ctx context.Context, r *frame.Request, name string) error {
 		notice += fmt.Sprintf(" It may have earlier ACLs: %v.", err)
 	case len(rules) > 0:
 		notice += fmt.Sprintf(" That name already has %s; remove any that were meant for an earlier user.", frame.Plural(len(rules), "permission"))
-		return r.Done(frame.Query("access/acls", "q", acl.UserPrefix+name), notice)
+		return r.Done(frame.Only("access/acls", acl.UserPrefix+name), notice)
 	}
 	return r.Done("access", notice)
 }
@@ -115,16 +142,10 @@ func (f passwordForm) save(ctx context.Context, r *frame.Request) error {
 	case password != r.HTTP.PostForm.Get("repeated"):
 		return invalid("the passwords differ")
 	}
-	if err := acl.CheckUserName(f.Name); err != nil && f.New {
-		return invalid("the %w", err)
-	}
-	switch has, err := credentialsOf(ctx, r, f.Name); {
-	case err != nil:
-		return err
-	case f.New && len(has) > 0:
-		return frame.Errorf(http.StatusConflict, "user %q already exists; change its password in the list of users", f.Name)
-	case !f.New && len(has) == 0:
-		return noSuchUser(f.Name)
+	if f.New {
+		if err := checkNewUser(ctx, r, f.Name); err != nil {
+			return err
+		}
 	}
 	req, err := auth.PasswordRequest(f.Name, password)
 	if err != nil {
@@ -133,8 +154,19 @@ func (f passwordForm) save(ctx context.Context, r *frame.Request) error {
 	return described("set the password of "+f.Name, alterCredentials(ctx, r, req))
 }
 
+func checkNewUser(ctx context.Context, r *frame.Request, name string) error {
+	if err := acl.CheckUserName(name); err != nil {
+		return invalid("the %w", err)
+	}
+	has, err := credentialsOf(ctx, r, name)
+	if err == nil && len(has) > 0 {
+		return frame.Errorf(http.StatusConflict, "user %q already exists; change its password in the list of users", name)
+	}
+	return err
+}
+
 func deleteUser(ctx context.Context, r *frame.Request) error {
-	if err := checkOffer(r, acl.Alter); err != nil {
+	if err := r.Require(acl.Alter, acl.TheCluster); err != nil {
 		return err
 	}
 	name := r.Name("user")
@@ -149,7 +181,7 @@ func deleteUser(ctx context.Context, r *frame.Request) error {
 	}
 	c := frame.Confirmation{
 		Title: "Delete user " + name + "?", Button: "Delete the user", Cancel: "access",
-		Text: "The user can no longer log in, and its sessions in the console end. Its ACLs and quotas stay, and its open connections last until they have to authenticate again.",
+		Text: "The user can no longer log in, and its sessions in the console end. Its connections that have logged in with its password are closed. Its ACLs and quotas stay.",
 	}
 	// Denials stay, because removing one would open access to a certificate or a token of the same name.
 	grants, err := grantsOf(ctx, r.Local(), name)
@@ -158,9 +190,10 @@ func deleteUser(ctx context.Context, r *frame.Request) error {
 	} else if err != nil {
 		r.Missing("Permissions", err)
 	}
+	c.About = []frame.Fact{userFact(r, name), {Name: "grants", Value: slices.Sorted(slices.Values(inWords(grants))), Otherwise: "the user's permissions have changed"}}
 	if len(grants) > 0 {
 		c.Text += " A later user of this name would get these permissions:"
-		c.Items, c.Seen = inWords(grants), url.Values{"grant": inWords(grants)}
+		c.Items = inWords(grants)
 		c.Option = "Remove these permissions too. With allow.everyone.if.no.acl.found, a resource that loses its last rule is open to everyone."
 	}
 	if !r.Confirmed(c) {
@@ -174,7 +207,6 @@ func deleteUser(ctx context.Context, r *frame.Request) error {
 		return failure.Of("delete user "+name, err)
 	}
 	notice := fmt.Sprintf("Deleted user %s.", name)
-	grants = slices.DeleteFunc(grants, func(b acl.Binding) bool { return !slices.Contains(r.HTTP.PostForm["grant"], b.String()) })
 	if r.Opted() && len(grants) > 0 {
 		if _, err := deleteACLs(ctx, r, grants); err != nil {
 			return fmt.Errorf("user %s is deleted, but remove its permissions in the tab ACLs: %w", name, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/health"
 )
 
 //go:embed templates
@@ -47,7 +48,10 @@ func lookUp(ctx context.Context, r *frame.Request) (b view.Broker, controls bool
 func page(b view.Broker, template string, data any) frame.Page {
 	return frame.Page{
 		Template: template, Data: data, Title: fmt.Sprint("Broker ", b.ID), Crumbs: []frame.Link{{Text: "Overview", URL: "./"}},
-		Tabs: []frame.Link{{Text: "Partitions", URL: frame.Path("brokers", b.ID)}, {Text: "Settings", URL: frame.Path("brokers", b.ID, "settings")}},
+		Tabs: []frame.Link{
+			{Text: "Partitions", URL: frame.Path("brokers", b.ID)},
+			{Text: "Settings", URL: frame.Path("brokers", b.ID, "settings"), Needs: acl.DescribeConfigs, On: acl.TheCluster},
+		},
 	}
 }
 
@@ -58,10 +62,13 @@ type replica struct {
 	Leader          int32
 	Leads, IsInSync bool
 	Size            int64 // -1 if it is not known
+	// Unconfirmed is set if the metadata calls it in sync although its broker is not known to run.
+	Unconfirmed bool
 }
 
 type brokerPage struct {
 	view.Broker
+	State             frame.BrokerState
 	Controller, Whole bool // Whole is set if the person may describe the cluster
 	Partial           bool // there may be topics that the person may not describe
 	OutOfSync         int
@@ -81,7 +88,8 @@ func describe(ctx context.Context, r *frame.Request) error {
 	data := brokerPage{Controller: controls, Whole: r.May(acl.Describe, acl.TheCluster)}
 	_, data.Partial = layout.Hidden()
 	var storage view.Storage
-	var parts []frame.Part
+	var report health.Report
+	parts := []frame.Part{r.Health(&report)}
 	one := []view.Broker{b}
 	if r.May(acl.DescribeConfigs, acl.TheCluster) {
 		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return view.ReadCordons(ctx, r.Local(), one) }})
@@ -94,6 +102,7 @@ func describe(ctx context.Context, r *frame.Request) error {
 	}
 	r.Gather(ctx, parts...)
 	data.Broker, data.Disk = one[0], storage.Disks[b.ID]
+	data.State = r.StateOf(b, report)
 	data.Table = frame.NewTable(r, data.count(layout.Topics, storage), frame.TableSpec[replica]{
 		Noun: "partition", Sort: "topic", Text: func(x replica) string { return x.Topic },
 		Columns: []frame.Column[replica]{
@@ -112,6 +121,8 @@ func describe(ctx context.Context, r *frame.Request) error {
 // Role says what the broker does for the partition.
 func (x replica) Role() string {
 	switch {
+	case x.Unconfirmed:
+		return "not known"
 	case x.Leads:
 		return "leader"
 	case x.Leader < 0:
@@ -129,7 +140,11 @@ func (p *brokerPage) count(topics []kmsg.MetadataResponseTopic, storage view.Sto
 			if !slices.Contains(partition.Replicas, p.ID) {
 				continue
 			}
-			x := replica{*t.Topic, partition.Partition, partition.Leader, partition.Leader == p.ID, slices.Contains(partition.ISR, p.ID), -1}
+			x := replica{
+				Topic: *t.Topic, Partition: partition.Partition, Leader: partition.Leader, Size: -1,
+				Leads: partition.Leader == p.ID, IsInSync: slices.Contains(partition.ISR, p.ID),
+			}
+			x.Unconfirmed = p.State.Silent && x.IsInSync && x.Leader >= 0
 			if size, ok := storage.Sizes[view.PartitionID{Topic: x.Topic, Partition: x.Partition}]; ok {
 				x.Size = size
 			}

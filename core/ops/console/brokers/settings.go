@@ -10,7 +10,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/health"
 )
 
 // setting is a setting with the value that one broker uses.
@@ -35,6 +37,12 @@ func sourceOf(c kmsg.ConfigSource) string {
 	return "default"
 }
 
+func stateOf(ctx context.Context, r *frame.Request, b view.Broker) frame.BrokerState {
+	var report health.Report
+	r.Gather(ctx, r.Health(&report))
+	return r.StateOf(b, report)
+}
+
 // listSettings asks the broker itself, since only it knows its config file.
 func listSettings(ctx context.Context, r *frame.Request) error {
 	b, _, err := lookUp(ctx, r)
@@ -42,7 +50,7 @@ func listSettings(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	if b.Fenced {
-		return r.Render(page(b, "down", nil))
+		return r.Render(page(b, "down", stateOf(ctx, r, b)))
 	}
 	name := strconv.Itoa(int(b.ID))
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -50,6 +58,8 @@ func listSettings(ctx context.Context, r *frame.Request) error {
 	resp, err := req.RequestWith(ctx, r.Kafka.Broker(int(b.ID)))
 	if err == nil {
 		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	} else if state := stateOf(ctx, r, b); state.Silent {
+		return r.Render(page(b, "down", state))
 	}
 	if err != nil {
 		return failure.Of("describe the settings of broker "+name, err)

@@ -72,8 +72,8 @@ func explain(err error) string {
 	return strings.ReplaceAll(failure.OneLine(err), context.DeadlineExceeded.Error(), "timed out")
 }
 
-// sentence describes an error with a capital letter and a full stop. A first word that may be a name stays as it is.
-func sentence(err error) string {
+// Sentence describes an error with a capital letter and a full stop. A first word that may be a name stays as it is.
+func Sentence(err error) string {
 	text := strings.TrimSuffix(explain(err), ".") + "."
 	if word, _, _ := strings.Cut(text, " "); strings.ContainsAny(strings.TrimSuffix(word, "."), "._-/=") {
 		return text
@@ -82,14 +82,17 @@ func sentence(err error) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
+// WantsPage reports whether a browser will show the response, as opposed to a script that reads it.
+func (r *Request) WantsPage() bool { return admin.PrefersHTML(r.HTTP) }
+
 // fail answers with an error: as a page for a browser, and as text for a script.
 func (r *Request) fail(err error) {
 	status := statusOf(err, http.StatusInternalServerError)
 	if status == http.StatusInternalServerError && r.HTTP.Context().Err() == nil {
 		r.console.log.Warn("console request failed", "principal", r.Principal, "path", r.HTTP.URL.Path, "error", err)
 	}
-	if !admin.PrefersHTML(r.HTTP) {
-		http.Error(r.w, Visible(sentence(err)), status)
+	if !r.WantsPage() {
+		http.Error(r.w, Visible(Sentence(err)), status)
 		return
 	}
 	title := "That did not work"

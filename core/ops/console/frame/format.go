@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"net/http"
 	"reflect"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -38,10 +40,14 @@ func templateFuncs() template.FuncMap {
 		"path":    Path,
 		"query":   Query,
 		"segment": Segment,
-		"empty": func(title, help string, command ...string) map[string]string {
-			return map[string]string{"Title": title, "Help": help, "Command": strings.Join(command, "\n")}
-		},
+		"only":    Only,
+		"empty":   emptyState,
 	}
+}
+
+// emptyState returns the data of the template "empty".
+func emptyState(title, help string, command ...string) map[string]string {
+	return map[string]string{"Title": title, "Help": help, "Command": strings.Join(command, "\n")}
 }
 
 // integer converts a number of any type. It panics for other values, which makes the template fail.
@@ -132,6 +138,15 @@ func FormatDuration(d time.Duration) string {
 		return pair(time.Hour, "h", time.Minute, "min")
 	}
 	return pair(day, "d", time.Hour, "h")
+}
+
+// PlainSetting converts a value such as "7 days" or "1.5 GiB" into the number that a setting takes.
+func PlainSetting(key, value string) (string, error) {
+	plain, err := parse.Setting(key, value)
+	if err != nil {
+		return "", Errorf(http.StatusUnprocessableEntity, "%s: %w", key, err)
+	}
+	return plain, nil
 }
 
 // SettingInWords explains a setting's value: "7 d" for 604800000. It returns "" if there is nothing to explain.

@@ -20,8 +20,10 @@ import (
 
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/view/records"
 )
 
 // Kind says what a route does, which decides its method and its limits.
@@ -96,6 +98,8 @@ type Config struct {
 	Allowed func(acl.Client, acl.Operation, acl.Resource) bool
 	// AllowedSome reports whether they allow an operation on any resource of a type.
 	AllowedSome func(acl.Client, acl.Operation, acl.ResourceType) bool
+	// Metadata returns the node's metadata and settings; see Request.Metadata.
+	Metadata func() (*metadata.Image, metadata.BrokerConfig)
 }
 
 // Console serves the pages of its sections. It implements admin.Console.
@@ -103,13 +107,15 @@ type Console struct {
 	cfg      Config
 	log      *slog.Logger
 	prefix   string // empty, or like /kafka
-	nav      navigation
+	nav      []Link
 	routes   func() *http.ServeMux
 	own      *section // for the frame's own pages
 	assets   *assets
 	sessions *sessions
 	notices  notices
+	forms    *forms
 	limits   *limits
+	decoder  *records.Decoder
 }
 
 // New returns a console.
@@ -117,9 +123,7 @@ func New(cfg Config, sections []Section, log *slog.Logger) *Console {
 	c := &Console{
 		cfg: cfg, log: log.With("component", "console"), prefix: cleanPrefix(cfg.PathPrefix),
 		own: newSection(Section{Name: "frame"}), assets: newAssets(sections), sessions: newSessions(cfg), limits: newLimits(),
-	}
-	for _, s := range sections {
-		c.nav.add(s)
+		forms: newForms(), decoder: records.NewDecoder(), nav: navigation(sections),
 	}
 	c.routes = sync.OnceValue(func() *http.ServeMux {
 		mux := http.NewServeMux()

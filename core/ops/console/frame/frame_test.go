@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +50,8 @@ type site struct {
 	*Console
 	t   *testing.T
 	log strings.Builder
+
+	state, changes atomic.Int64 // of the route /count
 }
 
 func newSite(t *testing.T) *site {
@@ -81,6 +84,8 @@ func newSite(t *testing.T) *site {
 			}
 			return r.Done("page", "Dropped <it>.")
 		}},
+		{Path: "/count", Handle: s.count},
+		{Path: "/count", Kind: Change, Handle: s.count},
 	}}}, slog.New(slog.NewTextHandler(&s.log, nil)))
 	return s
 }

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 // Link is an entry of the navigation, a crumb, a tab or a button. Like every URL in the console, its URL is relative
@@ -16,6 +18,9 @@ import (
 type Link struct {
 	Text, URL string
 	Class     string // of a button: primary or danger
+	// Needs, if it is set, hides an entry of the navigation or a tab from people who may not do that to On.
+	Needs acl.Operation
+	On    acl.Resource
 }
 
 // Path returns the URL with these segments, which may be any names.
@@ -84,7 +89,7 @@ func Query(address string, pairs ...any) string {
 
 // Self returns the URL of this page, with changed parameters as in Query.
 func (r *Request) Self(pairs ...any) string {
-	return Query(r.path()+"?"+r.HTTP.URL.RawQuery, append([]any{noticeParameter, ""}, pairs...)...)
+	return Query(r.path()+"?"+r.HTTP.URL.RawQuery, slices.Concat([]any{noticeParameter, ""}, r.times.pinned, pairs)...)
 }
 
 // path returns the URL of this page without its parameters.

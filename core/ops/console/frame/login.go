@@ -10,6 +10,9 @@ import (
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
+// loginTemplate has the only posted forms that belong to no Change.
+const loginTemplate = "login"
+
 // loginForm is the data of the login page.
 type loginForm struct {
 	admin.Ways
@@ -61,11 +64,11 @@ func (c *Console) askForLogin(r *Request, form loginForm, cause error) {
 		status = http.StatusOK
 	}
 	if cause != nil && !admin.PrefersHTML(r.HTTP) {
-		http.Error(r.w, sentence(cause), status)
+		http.Error(r.w, Sentence(cause), status)
 		return
 	}
 	form.Ways = c.cfg.Gate.Ways(r.HTTP)
-	page := Page{Template: "login", Title: "Log in", Data: form}
+	page := Page{Template: loginTemplate, Title: "Log in", Data: form}
 	if !errors.Is(cause, admin.ErrNoLogin) {
 		page.Problem = cause
 	}

@@ -34,15 +34,6 @@ type Page struct {
 	Problem error
 }
 
-// TopicPage returns the frame of a page about a topic. Several sections have such pages.
-func TopicPage(topic string) Page {
-	tab := func(text, page string) Link { return Link{Text: text, URL: Path("topics", topic, page)} }
-	return Page{Title: topic, Crumbs: []Link{{Text: "Topics", URL: "topics"}}, Tabs: []Link{
-		{Text: "Partitions", URL: Path("topics", topic)},
-		tab("Records", "records"), tab("Search", "search"), tab("Live tail", "tail"), tab("Produce", "produce"), tab("Settings", "settings"),
-	}}
-}
-
 // section holds the templates of a Section, together with the frame's.
 type section struct {
 	name      string
@@ -90,6 +81,8 @@ type layout struct {
 
 	Notice, Problem string
 	Missing         []string
+	Times           []usedTime
+	Pinned          bool // Self differs from the address that was asked for
 }
 
 // place is a link that may lead to the current page.
@@ -130,14 +123,22 @@ func (r *Request) render(status int, s *section, p Page) error {
 	if err != nil {
 		return err
 	}
+	if p.Template != loginTemplate {
+		if body, err = r.seal(body); err != nil {
+			return err
+		}
+	}
+	if r.Value(zoneParameter) != "" && len(r.times.used) == 0 && p.Problem == nil {
+		r.Pin(zoneParameter, "") // it would only lengthen the address
+	}
 	l := layout{
 		Page: p, Config: r.console.cfg, Section: s.name, Body: template.HTML(body), // escaped by its own template
 		Root: r.root(), Self: r.Self(), AtRoot: r.HTTP.URL.Path == "/",
-		Person: r.person, InSession: r.inSession, Missing: r.missing,
+		Person: r.person, InSession: r.inSession, Missing: r.missing, Times: r.times.used, Pinned: len(r.times.pinned) > 0,
 		Notice: r.console.notices.take(r.HTTP.URL.Query().Get(noticeParameter), r.Principal),
 	}
 	if p.Problem != nil {
-		l.Problem = sentence(p.Problem)
+		l.Problem = Sentence(p.Problem)
 	}
 	if r.Principal != "" {
 		ways := r.console.cfg.Gate.Ways(r.HTTP)
@@ -146,7 +147,7 @@ func (r *Request) render(status int, s *section, p Page) error {
 		if len(p.Crumbs) > 0 {
 			here = p.Crumbs[0].URL
 		}
-		l.Nav, l.Tabs = markCurrent(r.console.nav.linksFor(r), here), markCurrent(p.Tabs, r.path())
+		l.Nav, l.Tabs = markCurrent(r.permitted(r.console.nav), here), markCurrent(r.permitted(p.Tabs), r.path())
 	}
 	page, err := r.console.own.execute("layout", l)
 	if err == nil {
@@ -155,26 +156,22 @@ func (r *Request) render(status int, s *section, p Page) error {
 	return err
 }
 
-// navigation is the links at the top of every page.
-type navigation struct {
-	all          []Link
-	unrestricted []Link // without those that need the permission to describe the cluster
-}
-
-func (n *navigation) add(s Section) {
-	for _, l := range s.Nav {
-		n.all = append(n.all, l)
-		if !slices.ContainsFunc(s.Routes, func(r Route) bool { return r.Path == "/"+l.URL && r.DescribesCluster }) {
-			n.unrestricted = append(n.unrestricted, l)
+// navigation returns the links at the top of every page.
+func navigation(sections []Section) (links []Link) {
+	for _, s := range sections {
+		for _, l := range s.Nav {
+			if slices.ContainsFunc(s.Routes, func(r Route) bool { return r.Path == "/"+l.URL && r.DescribesCluster }) {
+				l.Needs, l.On = acl.Describe, acl.TheCluster
+			}
+			links = append(links, l)
 		}
 	}
+	return links
 }
 
-func (n *navigation) linksFor(r *Request) []Link {
-	if r.May(acl.Describe, acl.TheCluster) {
-		return n.all
-	}
-	return n.unrestricted
+// permitted leaves out the links to pages that would refuse the person.
+func (r *Request) permitted(links []Link) []Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l Link) bool { return l.Needs != 0 && !r.May(l.Needs, l.On) })
 }
 
 // markCurrent marks the link that leads to the page here, or else to the closest page above it.

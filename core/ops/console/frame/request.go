@@ -16,10 +16,11 @@ import (
 
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/records"
 )
 
 // partPatience is how long a page waits for a part that it can do without.
@@ -43,16 +44,24 @@ type Request struct {
 	downloading bool
 	outcome
 
+	described bool // About was called
+	facts     []Fact
+	refusal   error // why a submitted form must change nothing, whatever its facts
+	times     times
+
 	mu      sync.Mutex
 	clients []*kgo.Client
 	missing []string
+	lacks   map[string]bool // by the what of Missing
 }
 
-// outcome is what became of a change, for the log.
+// outcome is what became of a change, for the log and for a form that is sent again.
 type outcome struct {
-	change  string // the notice of Done
-	problem error  // shown above the form
-	asked   bool   // the response is a confirmation
+	change, address string // of Done
+	farewell        string // the notice of DoneWithoutLogin
+	problem         error  // shown above the form
+	asked           bool   // the response is a confirmation
+	repeated        bool   // the response is the result of an earlier request
 }
 
 func (c *Console) request(w http.ResponseWriter, r *http.Request, s *section) *Request {
@@ -80,11 +89,14 @@ func (r *Request) Node() int32 { return r.console.cfg.Node }
 // Clock tells the cluster's time. This node's own clock may be wrong, so it must not date or select records.
 func (r *Request) Clock() *clock.Cluster { return r.console.cfg.Clock }
 
-// ParseTarget is like view.ParseResetTarget, in UTC. A time such as -2h counts from the cluster's time, and in doubt
-// from the earlier one, which skips no records.
-func (r *Request) ParseTarget(text string) (view.ResetTarget, error) {
-	return view.ParseResetTarget(text, r.Clock().Date(time.Now()).UTC())
+// Metadata returns this node's metadata and settings, which have not passed the ACLs. They serve to foresee a refusal,
+// to identify a subject and to tell what cannot be asked. A page shows nothing else from them.
+func (r *Request) Metadata() (*metadata.Image, metadata.BrokerConfig) {
+	return r.console.cfg.Metadata()
 }
+
+// Decoder returns the decoder of record batches. All requests share it, which bounds their memory.
+func (r *Request) Decoder() *records.Decoder { return r.console.decoder }
 
 // Name returns a wildcard of the route's path.
 func (r *Request) Name(wildcard string) string { return ParseSegment(r.HTTP.PathValue(wildcard)) }
@@ -102,6 +114,19 @@ func (r *Request) May(op acl.Operation, on acl.Resource) bool {
 	return r.console.cfg.Allowed(r.who(), op, on)
 }
 
+// Require refuses a form that the person could not submit: in a read-only console, or without a permission.
+func (r *Request) Require(op acl.Operation, on acl.Resource) error {
+	switch {
+	case r.ReadOnly():
+		return ErrReadOnly
+	case r.May(op, on):
+		return nil
+	case on == acl.TheCluster:
+		return Errorf(http.StatusForbidden, "that needs the permission %s on the cluster, which %s does not have", op, r.Principal)
+	}
+	return Errorf(http.StatusForbidden, "that needs the permission %s on %s %s, which %s does not have", op, on.Type, on.Name, r.Principal)
+}
+
 // MayChange is like May, but false in a read-only console. It decides which buttons to show.
 func (r *Request) MayChange(op acl.Operation, on acl.Resource) bool {
 	return !r.ReadOnly() && r.May(op, on)
@@ -114,6 +139,11 @@ func (r *Request) MayChangeSome(op acl.Operation, on acl.ResourceType) bool {
 
 // ReadOnly reports whether the console refuses every change.
 func (r *Request) ReadOnly() bool { return r.console.cfg.ReadOnly }
+
+// LoggedInWithPassword reports whether the person's login rests on the password of a user.
+func (r *Request) LoggedInWithPassword(user string) bool {
+	return r.person.Proof == admin.Password && r.person.User == user
+}
 
 // Confidential reports whether a password may be sent the way this request came.
 func (r *Request) Confidential() bool { return r.console.cfg.Gate.Confidential(r.HTTP) }
@@ -177,6 +207,17 @@ func (r *Request) Missing(what string, why error) {
 	if !slices.Contains(r.missing, line) {
 		r.missing = append(r.missing, line)
 	}
+	if r.lacks == nil {
+		r.lacks = map[string]bool{}
+	}
+	r.lacks[what] = true
+}
+
+// Lacks reports whether Missing was called for any of these parts.
+func (r *Request) Lacks(what ...string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(what, func(part string) bool { return r.lacks[part] })
 }
 
 // Absent is like Missing, for the nodes that a history lacks.

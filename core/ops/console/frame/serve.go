@@ -24,6 +24,9 @@ var (
 // serve is the only way to a route's handler.
 func (c *Console) serve(r *Request, route Route) {
 	if err := c.admit(r); err != nil {
+		if route.Kind == Change && r.repeatsFarewell() {
+			return
+		}
 		form := loginForm{Next: r.Self()}
 		if route.Kind != View {
 			form.Next = ""
@@ -65,6 +68,14 @@ func (c *Console) run(r *Request, route Route) error {
 	}
 	ctx, cancel := c.lifetime(r, route.Kind)
 	defer cancel()
+	if route.Kind == Change {
+		return r.once(ctx, func() error { return c.handle(ctx, r, route, place) })
+	}
+	return c.handle(ctx, r, route, place)
+}
+
+// handle calls a route's handler when it is the request's turn.
+func (c *Console) handle(ctx context.Context, r *Request, route Route, place *ticket) error {
 	if route.Kind != Stream {
 		done, err := c.limits.work(ctx, place)
 		if err != nil {
@@ -75,7 +86,7 @@ func (c *Console) run(r *Request, route Route) error {
 	if err := r.connect(); err != nil {
 		return err
 	}
-	err = route.Handle(ctx, r)
+	err := route.Handle(ctx, r)
 	if cause := context.Cause(ctx); errors.Is(cause, errLoggedOut) || errors.Is(cause, errStreamEnded) {
 		return cause
 	}
@@ -87,7 +98,7 @@ func (c *Console) run(r *Request, route Route) error {
 
 // uncertain adds to the timeout of a change that its result is not known.
 func (r *Request) uncertain(err error) error {
-	if r.HTTP.Method == http.MethodPost && errors.Is(err, context.DeadlineExceeded) {
+	if r.Submitted() && errors.Is(err, context.DeadlineExceeded) {
 		return Errorf(http.StatusServiceUnavailable, "%w; the change may still take effect", err)
 	}
 	return err
@@ -121,10 +132,11 @@ func (c *Console) lifetime(r *Request, kind Kind) (context.Context, context.Canc
 	return ctx, func() { end(nil) }
 }
 
-// audit logs the result of a change. A request that only led to a confirmation has none.
+// audit logs the result of a change. A request that only led to a confirmation has none, nor has a repeated one.
 func (c *Console) audit(r *Request, err error) {
 	log := c.log.With("principal", r.Principal, "user", r.person.User, "remote", r.HTTP.RemoteAddr, "path", r.HTTP.URL.Path)
 	switch err = errors.Join(err, r.problem); {
+	case r.repeated:
 	case err != nil:
 		log.Info("change in the console failed", "error", err)
 	case !r.asked:

@@ -37,6 +37,9 @@ func (r *Request) Download(name, contentType string) io.Writer {
 	return patientWriter{r.w}
 }
 
+// Flush sends what was written to a Download so far.
+func (r *Request) Flush() error { return http.NewResponseController(r.w).Flush() }
+
 // Events is a stream of server-sent events, whose data is JSON. Its last event is "end", or "failure" with a sentence.
 // It is safe for concurrent use.
 type Events struct {
@@ -82,13 +85,10 @@ func (e *Events) Send(event string, data any) error {
 	return e.write("event: " + event + "\ndata: " + string(encoded) + "\n\n")
 }
 
-// SendHTML sends the output of one of the section's templates as a string.
-func (e *Events) SendHTML(event, template string, data any) error {
+// HTML returns the output of one of the section's templates, for the data of an event.
+func (e *Events) HTML(template string, data any) (string, error) {
 	html, err := e.section.execute(template, data)
-	if err != nil {
-		return err
-	}
-	return e.Send(event, string(html))
+	return string(html), err
 }
 
 func (e *Events) write(text string) error {
@@ -104,7 +104,7 @@ func (e *Events) finish(err error) {
 	e.stop()
 	event, data := "end", ""
 	if err != nil {
-		event, data = "failure", Visible(sentence(err))
+		event, data = "failure", Visible(Sentence(err))
 	}
 	_ = e.Send(event, data) // fails only if the browser has gone
 }

@@ -33,12 +33,20 @@ type TableSpec[Row any] struct {
 	Sort    string           // the key of the default order; a leading - reverses it
 	Prefix  string           // of the parameters q, sort and page, for a page with several tables
 	Columns []Column[Row]
+	// Only returns the name that the parameter only must equal, for links to the rows of one thing. It may be nil.
+	Only func(Row) string
+	// From names the parts that the rows come from, as for Request.Missing. If one is missing, there may be more rows.
+	From []string
+	// Stacked lays out each row as a block on a phone, for a table whose main columns would not fit side by side.
+	Stacked bool
 }
 
 // Table is one page of filtered and sorted rows, for the templates "filter", "table" and "end-table".
 type Table[Row any] struct {
 	Rows           []Row
-	Total, Matched int // before and after the filter
+	Total, Matched int  // before and after the filter
+	Incomplete     bool // not every source of rows could be asked
+	Stacked        bool
 
 	Noun           string
 	Head           []Heading
@@ -59,17 +67,37 @@ type Filter struct {
 	Name, Value   string // of its field
 	Action, Clear string // URLs
 	Keep          url.Values
+	Only          string // the name that the rows are limited to, or empty
+}
+
+// onlyParameter limits a table to the rows with an exact name. A filter would also match longer names.
+const onlyParameter = "only"
+
+// Only returns the address of a page whose table shows only the rows with this name; see TableSpec.Only.
+func Only(address, name string) string { return Query(address, onlyParameter, Segment(name)) }
+
+// Empty returns the data of the template "empty" for a table without rows. It claims that there are none only if every
+// source has answered.
+func (t Table[Row]) Empty(title, help string, command ...string) map[string]string {
+	if t.Incomplete {
+		return emptyState("Could not ask for the "+t.Noun+"s", "There may be some. The notice above says what did not answer.")
+	}
+	return emptyState(title, help, command...)
 }
 
 // NewTable returns the rows that the request's parameters ask for. Rows that compare equal keep their order.
 func NewTable[Row any](r *Request, rows []Row, spec TableSpec[Row]) Table[Row] {
 	q, sort, page := spec.Prefix+"q", spec.Prefix+"sort", spec.Prefix+"page"
-	t := Table[Row]{Total: len(rows), Noun: spec.Noun}
-	t.Filter = Filter{Name: q, Value: r.Value(q), Action: r.path(), Clear: r.Self(q, "", page, ""), Keep: r.HTTP.URL.Query()}
+	t := Table[Row]{Total: len(rows), Noun: spec.Noun, Incomplete: r.Lacks(spec.From...), Stacked: spec.Stacked}
+	t.Filter = Filter{Name: q, Value: r.Value(q), Action: r.path(), Clear: r.Self(q, "", page, "", onlyParameter, ""), Keep: r.HTTP.URL.Query()}
 	for _, name := range []string{q, page, noticeParameter} {
 		t.Filter.Keep.Del(name)
 	}
 	rows = spec.matching(rows, t.Filter.Value)
+	if only := r.Value(onlyParameter); only != "" && spec.Only != nil {
+		t.Filter.Only = ParseSegment(only)
+		rows = slices.DeleteFunc(rows, func(row Row) bool { return spec.Only(row) != t.Filter.Only })
+	}
 
 	order := r.Value(sort)
 	if !slices.ContainsFunc(spec.Columns, func(c Column[Row]) bool { return c.sorts(order) }) {

@@ -28,8 +28,8 @@ type groupPage struct {
 	Charts     []frame.Chart
 	Partitions frame.Table[partitionRow]
 	Members    frame.Table[memberRow]
-	// DeadLetterTopic is empty unless a share group has one that the person may describe.
-	DeadLetterTopic string
+	// DeadLetters is nil unless a share group has a topic for them that the person may describe.
+	DeadLetters *deadLetters
 }
 
 // partitionRow is a partition of one of the group's topics.
@@ -37,6 +37,7 @@ type partitionRow struct {
 	history.PartitionLag
 	Client  string
 	Holders int // several only in a share group
+	MayRead bool
 }
 
 type memberRow struct {
@@ -77,7 +78,7 @@ func (s section) show(ctx context.Context, r *frame.Request) error {
 	members := visibleMembers(r, membership.Members)
 	p.Partitions, p.Members = partitionTable(r, p.Lag.Topics, members, p.IsShare() || p.Lag.Share), memberTable(r, members)
 	if p.IsShare() || p.Lag.Share {
-		p.DeadLetterTopic = deadLetterTopic(ctx, r, name)
+		p.DeadLetters = askDeadLetters(ctx, r, name)
 	}
 
 	page := frame.Page{Template: "group", Data: p, Title: name, Crumbs: []frame.Link{{Text: "Groups", URL: "groups"}}, Live: true, Styles: []string{"groups.css"}}
@@ -91,20 +92,6 @@ func (s section) show(ctx context.Context, r *frame.Request) error {
 		page.Actions = append(page.Actions, frame.Link{Text: "Delete", URL: frame.Path("groups", name, "delete"), Class: "danger"})
 	}
 	return r.Render(page)
-}
-
-func deadLetterTopic(ctx context.Context, r *frame.Request, group string) string {
-	if !r.May(acl.DescribeConfigs, groupNamed(group)) {
-		return ""
-	}
-	settings, err := view.GroupSettings(ctx, r.Local(), group)
-	if err != nil {
-		r.Missing("Dead-letter topic", err)
-	}
-	if topic := view.DeadLetterTopic(settings); topic != "" && r.May(acl.Describe, topicNamed(topic)) {
-		return topic
-	}
-	return ""
 }
 
 // visibleMembers leaves out the topics that the person may not describe. A classic assignment names them all.
@@ -142,7 +129,7 @@ func partitionTable(r *frame.Request, topics []history.TopicLag, members []membe
 	for _, t := range topics {
 		for p := range t.Partitions {
 			index[view.PartitionID{Topic: p.Topic, Partition: p.Partition}] = len(rows)
-			rows = append(rows, partitionRow{PartitionLag: *p})
+			rows = append(rows, partitionRow{PartitionLag: *p, MayRead: r.May(acl.Read, topicNamed(p.Topic))})
 		}
 	}
 	for _, m := range members {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view/lag"
 )
@@ -52,8 +53,12 @@ func (s section) list(ctx context.Context, r *frame.Request) error {
 	}()
 	lags := s.lags(ctx, r)
 	<-asked
+	noteCoordinators(r, "Groups", settings.OffsetsTopic)
 
-	topic := r.Value("topic")
+	topic, sources := r.Value("topic"), []string{"Groups"}
+	if topic != "" {
+		sources = append(sources, "Lag") // it says which topics a group reads
+	}
 	var rows []groupRow
 	for _, name := range slices.Sorted(maps.Keys(listed)) {
 		g, known := lags[name]
@@ -69,7 +74,7 @@ func (s section) list(ctx context.Context, r *frame.Request) error {
 		}
 	}
 	table := frame.NewTable(r, rows, frame.TableSpec[groupRow]{
-		Noun: "group", Sort: "-lag",
+		Noun: "group", Sort: "-lag", From: sources,
 		Text: groupRow.text,
 		Columns: []frame.Column[groupRow]{
 			{Title: "Group", Key: "name", Compare: frame.By(func(g groupRow) string { return g.Name })},

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/resets"
 )
 
 // resetPage is the form, and the preview once a target is given.
@@ -22,22 +24,23 @@ type resetPage struct {
 	Members                      int
 	Share                        bool
 
-	Preview                    frame.Table[view.ResetOffset]
-	Plan                       string // what the button applies
-	Skipped, Repeated, Clamped int64
+	Preview  frame.Table[view.ResetOffset]
+	Plan     string // what the button applies
+	Action   string // the address of the preview
+	Effect   string
+	Warnings []string
+	Clamped  int64
 }
 
-// openReset returns the page without a preview, and the group's offsets.
-func (s section) openReset(ctx context.Context, r *frame.Request) (*resetPage, map[view.PartitionID]int64, error) {
+// openReset returns the page without a preview.
+func (s section) openReset(ctx context.Context, r *frame.Request) (*resetPage, error) {
 	p := &resetPage{Group: r.Name("group"), Topic: r.Value("topic"), Partitions: r.Value("partitions"), To: r.Value("to")}
-	if r.ReadOnly() {
-		return nil, nil, frame.ErrReadOnly
-	} else if !r.May(acl.Read, groupNamed(p.Group)) {
-		return nil, nil, frame.Errorf(http.StatusForbidden, "a reset needs the permission to read the group, which %s does not have", r.Principal)
+	if err := r.Require(acl.Read, groupNamed(p.Group)); err != nil {
+		return nil, err
 	}
 	membership, err := s.members(ctx, r, p.Group)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	p.Share = membership.IsShare()
 	committed, err := p.ref().Offsets(ctx, r.Admin)
@@ -46,37 +49,48 @@ func (s section) openReset(ctx context.Context, r *frame.Request) (*resetPage, m
 		topics[id.Topic] = true
 	}
 	p.Topics, p.Members = slices.Sorted(maps.Keys(topics)), len(membership.Members)
-	return p, committed, err
+	return p, err
 }
 
 func (p *resetPage) ref() view.GroupRef { return view.GroupRef{Name: p.Group, Share: p.Share} }
 
 func (p *resetPage) render(r *frame.Request, problem error) error {
 	return r.Render(frame.Page{
-		Template: "reset", Data: p, Title: "Reset offsets", Problem: problem, Scripts: []string{"../frame/zone.js"},
+		Template: "reset", Data: p, Title: "Reset offsets", Problem: problem,
 		Crumbs: []frame.Link{{Text: "Groups", URL: "groups"}, {Text: p.Group, URL: frame.Path("groups", p.Group)}},
 	})
 }
 
 func (s section) previewReset(ctx context.Context, r *frame.Request) error {
-	p, _, err := s.openReset(ctx, r)
+	p, err := s.openReset(ctx, r)
 	if err != nil {
 		return err
 	}
 	if p.To == "" {
 		return p.render(r, nil)
 	}
-	plan, err := p.plan(ctx, r)
-	if err == nil {
-		p.preview(r, plan)
+	return p.render(r, p.preview(ctx, r))
+}
+
+func (p *resetPage) target(r *frame.Request) (view.ResetTarget, error) {
+	now, err := r.Now()
+	if err != nil {
+		return view.ResetTarget{}, err
 	}
-	return p.render(r, err)
+	target, err := r.ParsePosition(frame.Position{Field: "to", Label: "The target is the first record at or after", Text: p.To})
+	if err != nil {
+		return target, fmt.Errorf("the target %w", err)
+	}
+	if at, ok := target.Time(); ok && at.After(now.Add(time.Second)) { // now is in whole seconds
+		return target, errors.New("the time is in the future, so the group would skip every record; if that is meant, enter latest")
+	}
+	return target, nil
 }
 
 func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOffset, error) {
-	target, err := r.ParseTarget(p.To)
+	target, err := p.target(r)
 	if err != nil {
-		return nil, fmt.Errorf("the target %w", err)
+		return nil, err
 	}
 	var only []int32
 	for word := range strings.FieldsSeq(strings.ReplaceAll(p.Partitions, ",", " ")) {
@@ -97,16 +111,48 @@ func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOff
 			return nil, frame.Errorf(http.StatusForbidden, "a reset needs the permission to read topic %s, which %s does not have", topic, r.Principal)
 		}
 	}
-	return view.PlanReset(ctx, r.Admin, p.ref(), topics, only, target)
+	return view.PlanReset(ctx, r.Kafka, p.ref(), topics, only, target)
 }
 
-func (p *resetPage) preview(r *frame.Request, plan []view.ResetOffset) {
+// about names what the preview of a plan says. The ends of the partitions are not part of it, so producers may continue.
+func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []view.ResetOffset) (refusal, err error) {
+	if p.Warnings, err = resets.MirrorWarnings(ctx, r.Kafka, p.Group, plan); err != nil {
+		return nil, err
+	}
+	column := func(of func(view.ResetOffset) any) (values []any) {
+		for _, o := range plan {
+			values = append(values, of(o))
+		}
+		return values
+	}
+	return r.About(
+		kindFact(p.Share),
+		frame.Fact{Name: "topics", Value: column(func(o view.ResetOffset) any { return o.TopicID }), Otherwise: "a topic was deleted and created again"},
+		frame.Fact{Name: "previous", Value: column(func(o view.ResetOffset) any { return o.Previous }), Otherwise: "the group's offsets have changed"},
+		frame.Fact{Name: "offsets", Value: column(func(o view.ResetOffset) any { return o.Offset }), Otherwise: "the records at a new offset were deleted"},
+		frame.Fact{Name: "effect", Value: column(effectOf), Otherwise: "records that the preview has counted were deleted or finished"},
+		frame.Fact{Name: "mirrors", Value: p.Warnings, Otherwise: "a mirror has begun or ceased to copy the group"},
+	), nil
+}
+
+func effectOf(o view.ResetOffset) any { return [2]int64{o.Skipped, o.Repeated} }
+
+// preview adds the preview for the form's target to the page.
+func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
+	plan, err := p.plan(ctx, r)
+	if err != nil {
+		return err
+	}
+	if _, err := p.about(ctx, r, plan); err != nil { // the caller has dealt with a refusal
+		return err
+	}
 	for _, o := range plan {
-		p.Skipped, p.Repeated = p.Skipped+max(o.Change, 0), p.Repeated-min(o.Change, 0)
 		if o.Clamped {
 			p.Clamped++
 		}
 	}
+	p.Effect = resets.Count(ctx, r.Kafka, r.Decoder(), plan).Words(frame.Plural)
+	p.Action = r.Self()
 	p.Plan = formatPlan(plan)
 	p.Preview = frame.NewTable(r, plan, frame.TableSpec[view.ResetOffset]{Noun: "partition", Columns: []frame.Column[view.ResetOffset]{
 		{Title: "Topic"},
@@ -116,13 +162,14 @@ func (p *resetPage) preview(r *frame.Request, plan []view.ResetOffset) {
 		{Title: "Change", Numeric: true},
 		{Title: "Lag afterwards", Numeric: true, Class: "wide"},
 	}})
+	return nil
 }
 
 // formatPlan writes the offsets into the form, so that the preview is applied even if the partitions have grown since.
 func formatPlan(plan []view.ResetOffset) string {
 	var out strings.Builder
 	for _, o := range plan {
-		fmt.Fprintf(&out, "%s %d %d %d,", o.Topic, o.Partition, o.Previous, o.Offset)
+		fmt.Fprintf(&out, "%s %d %d,", o.Topic, o.Partition, o.Offset)
 	}
 	return strings.TrimSuffix(out.String(), ",")
 }
@@ -130,7 +177,7 @@ func formatPlan(plan []view.ResetOffset) string {
 func parsePlan(text string) (plan []view.ResetOffset, err error) {
 	for entry := range strings.SplitSeq(text, ",") {
 		var o view.ResetOffset
-		if _, err := fmt.Sscan(entry, &o.Topic, &o.Partition, &o.Previous, &o.Offset); err != nil || o.Offset < 0 {
+		if _, err := fmt.Sscan(entry, &o.Topic, &o.Partition, &o.Offset); err != nil || o.Offset < 0 {
 			return nil, frame.Errorf(http.StatusBadRequest, "the form has no valid plan; preview the reset again")
 		}
 		plan = append(plan, o)
@@ -139,19 +186,24 @@ func parsePlan(text string) (plan []view.ResetOffset, err error) {
 }
 
 func (s section) applyReset(ctx context.Context, r *frame.Request) error {
-	p, committed, err := s.openReset(ctx, r)
+	p, err := s.openReset(ctx, r)
 	if err != nil {
 		return err
 	}
-	plan, err := parsePlan(r.Value("plan"))
+	shown, err := parsePlan(r.Value("plan"))
 	if err != nil {
 		return err
 	}
-	for _, o := range plan {
-		id := view.PartitionID{Topic: o.Topic, Partition: o.Partition}
-		if now, ok := committed[id]; ok != (o.Previous >= 0) || ok && now != o.Previous {
-			return p.render(r, frame.Errorf(http.StatusConflict, "nothing was reset, because the group's offset in %s has changed since the preview; preview it again", id))
-		}
+	plan, err := view.ReviewReset(ctx, r.Kafka, p.ref(), shown)
+	if err != nil {
+		return p.render(r, fmt.Errorf("nothing was reset: %w", err))
+	}
+	refusal, err := p.about(ctx, r, plan)
+	if err != nil {
+		return err
+	}
+	if refusal != nil {
+		return p.render(r, errors.Join(refusal, p.preview(ctx, r)))
 	}
 	done, err := view.CommitReset(ctx, r.Admin, p.ref(), plan)
 	if err != nil {

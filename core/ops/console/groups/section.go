@@ -6,11 +6,14 @@ package groups
 import (
 	"context"
 	"embed"
+	"errors"
 	"html/template"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view"
@@ -65,6 +68,16 @@ func (s section) members(ctx context.Context, r *frame.Request, name string) (vi
 		return view.Membership{}, err
 	}
 	return view.DescribeMembers(ctx, r.Admin, name)
+}
+
+// noteCoordinators reports a part as missing if a partition of the coordinators' topic has no leader. The brokers that
+// run then answer without an error, and without what that partition holds.
+func noteCoordinators(r *frame.Request, what, topic string) {
+	img, _ := r.Metadata()
+	t, exists := img.Topic(topic)
+	if exists && slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return p.Leader < 0 }) {
+		r.Missing(what, errors.New("some have no coordinator, because its brokers are down"))
+	}
 }
 
 func groupNamed(name string) acl.Resource { return acl.Resource{Type: acl.Group, Name: name} }

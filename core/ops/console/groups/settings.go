@@ -3,7 +3,6 @@ package groups
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,8 +25,7 @@ type settingsPage struct {
 type settingField struct {
 	view.GroupSetting
 	Definition settings.Setting
-	// Was is what the field held when the page was opened. Only changed fields are sent, so that the form does not undo
-	// what others have changed since.
+	// Was is the group's own value when the page was made. It tells which fields the person has edited.
 	Typed, Was string
 }
 
@@ -61,39 +59,83 @@ func (p *settingsPage) render(r *frame.Request, problem error) error {
 	})
 }
 
+// fact covers the values that the form shows. Some are valid only together, so a change of any refuses the form.
+func (p *settingsPage) fact() frame.Fact {
+	own := map[string]string{}
+	for _, f := range p.Fields {
+		if f.Own() {
+			own[f.Key] = f.Value
+		}
+	}
+	return frame.Fact{Name: "settings", Value: own, Otherwise: "the group's settings have changed"}
+}
+
 func (s section) showSettings(ctx context.Context, r *frame.Request) error {
 	p, err := s.openSettings(ctx, r)
 	if err != nil {
 		return err
 	}
-	return p.render(r, nil)
+	return p.render(r, r.About(p.fact()))
 }
 
 func (s section) changeSettings(ctx context.Context, r *frame.Request) error {
+	if err := r.Require(acl.AlterConfigs, groupNamed(r.Name("group"))); err != nil {
+		return err
+	}
 	p, err := s.openSettings(ctx, r)
 	if err != nil {
 		return err
 	}
-	if !p.MayChange {
-		return frame.Errorf(http.StatusForbidden, "that needs the permission to alter the group's settings, which %s does not have", r.Principal)
+	edited := p.readEdits(r)
+	if err := r.About(p.fact()); err != nil {
+		return p.render(r, err)
 	}
 	back := frame.Path("groups", p.Group, "settings")
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: p.Group}
-	var changes []string
+	if len(edited) == 0 {
+		return r.Redirect(back)
+	}
+	notice, err := p.save(ctx, r, edited)
+	if err != nil {
+		return p.render(r, err)
+	}
+	return r.Done(back, notice)
+}
+
+// readEdits returns the fields that the person has edited, and puts the edits into the page. The others keep their
+// present value.
+func (p *settingsPage) readEdits(r *frame.Request) (edited []settingField) {
 	for i := range p.Fields {
 		f := &p.Fields[i]
-		switch f.Typed, f.Was = r.Value(f.Key), r.Value("was-"+f.Key); f.Typed {
-		case f.Was:
-		case "":
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: f.Key, Op: kmsg.IncrementalAlterConfigOpDelete})
-			changes = append(changes, f.Key+" unset")
-		default:
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: f.Key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &f.Typed})
-			changes = append(changes, f.Key+"="+f.Typed)
+		if typed := r.Value(f.Key); typed != r.Value("was-"+f.Key) {
+			f.Typed = typed
+			edited = append(edited, *f)
 		}
 	}
-	if len(changes) == 0 {
-		return r.Redirect(back)
+	return edited
+}
+
+func (p *settingsPage) save(ctx context.Context, r *frame.Request, edited []settingField) (notice string, err error) {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: p.Group}
+	var changes []string
+	var remark string
+	for _, f := range edited {
+		if f.Typed == "" {
+			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: f.Key, Op: kmsg.IncrementalAlterConfigOpDelete})
+			changes = append(changes, f.Key+" unset")
+			continue
+		}
+		value, err := frame.PlainSetting(f.Key, f.Typed)
+		if err != nil {
+			return "", err
+		}
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: f.Key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
+		changes = append(changes, f.Key+"="+value)
+		if f.Key != settings.DeadLetterTopic {
+			continue
+		}
+		if d := describeDeadLetters(r, value); d != nil && d.Remark != "" {
+			remark = " " + d.Remark
+		}
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, resource)
@@ -101,8 +143,5 @@ func (s section) changeSettings(ctx context.Context, r *frame.Request) error {
 	if err == nil {
 		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	}
-	if err != nil {
-		return p.render(r, err)
-	}
-	return r.Done(back, fmt.Sprintf("Changed the settings of group %s: %s.", p.Group, strings.Join(changes, ", ")))
+	return fmt.Sprintf("Changed the settings of group %s: %s.%s", p.Group, strings.Join(changes, ", "), remark), err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
@@ -26,6 +27,7 @@ func listTransactions(ctx context.Context, r *frame.Request) error {
 		listed, err = r.Admin.ListTransactions(ctx, nil, view.OpenTransactionStates())
 		return err
 	}})
+	noteCoordinators(r, "Transactions", settings.TransactionsTopic)
 	var described kadm.DescribedTransactions
 	if len(listed) > 0 { // kadm would describe every transactional id
 		r.Gather(ctx, frame.Part{What: "Transactions", Ask: func(ctx context.Context) (err error) {
@@ -43,7 +45,7 @@ func listTransactions(ctx context.Context, r *frame.Request) error {
 		}
 	}
 	table := frame.NewTable(r, rows, frame.TableSpec[transactionRow]{
-		Noun: "transaction", Sort: "started", Text: func(x transactionRow) string { return x.TxnID },
+		Noun: "transaction", Sort: "started", From: []string{"Transactions"}, Text: func(x transactionRow) string { return x.TxnID },
 		Columns: []frame.Column[transactionRow]{
 			{Title: "Transactional id", Key: "id", Compare: frame.By(func(x transactionRow) string { return x.TxnID })},
 			{Title: "State", Class: "wide"},

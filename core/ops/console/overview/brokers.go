@@ -9,10 +9,10 @@ import (
 // broker is a row of the table of brokers.
 type broker struct {
 	view.Broker
-	Controller  bool
-	Tone, State string        // of its badge
-	Disk        view.Disk     // zero if it did not answer
-	Rate        *history.Rate // nil if it did not answer
+	Controller bool
+	State      frame.BrokerState
+	Disk       view.Disk     // zero if it did not answer
+	Rate       *history.Rate // nil if it did not answer
 }
 
 // Used returns how full the broker's disk is, in percent.

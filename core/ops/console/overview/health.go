@@ -2,16 +2,11 @@ package overview
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/health"
@@ -43,7 +38,8 @@ type verdict struct {
 type finding struct {
 	Rule, Tone, Title string
 	Problems          []string
-	More              int // problems that are not listed
+	More              int  // problems that are not listed
+	whole             bool // the person may describe the cluster
 }
 
 const (
@@ -58,6 +54,11 @@ func (f finding) Page() string {
 		return "./#brokers"
 	case "no-offline-partitions", "min-isr", "full-isr":
 		return "topics?internal=1&sort=state"
+	}
+	if !f.whole {
+		return f.List()
+	}
+	switch f.Rule {
 	case "metadata-leader", "metadata-voters", "metadata-learners", "config-reloaded", "backend-switch", "loglet-leaders", "loglet-members", "topic-backends":
 		return "consensus"
 	case "mirrors-following":
@@ -71,7 +72,7 @@ func (f finding) List() string {
 	if f.Rule == disksRule {
 		return "./?sort=-disk#brokers"
 	}
-	return frame.Query("problems", "q", f.Rule)
+	return frame.Only("problems", f.Rule)
 }
 
 // rank puts a broker that is down first, because most other findings follow from it.
@@ -123,11 +124,6 @@ func titles() map[string]string {
 	}
 }
 
-// judge applies the rules of 'quorate cluster health'.
-func judge(ctx context.Context, client *kgo.Client) (health.Report, error) {
-	return health.Check(ctx, client, server.DelegatedEndpoint)
-}
-
 // isShown reports whether a rule has found problems for the person, who may describe the metadata log only if whole is set.
 func isShown(f health.Finding, whole bool) bool {
 	return f.State != health.OK && !f.OnlyUnchecked() && (whole || !strings.HasPrefix(f.Rule, "metadata-"))
@@ -163,7 +159,7 @@ func inWords(report health.Report, whole bool) verdict {
 			continue
 		}
 		shown := min(len(f.Problems), shownProblems)
-		row := finding{Rule: f.Rule, Tone: "warn", Title: cmp.Or(titles()[f.Rule], f.Rule), Problems: f.Problems[:shown], More: len(f.Problems) - shown}
+		row := finding{Rule: f.Rule, Tone: "warn", Title: cmp.Or(titles()[f.Rule], f.Rule), Problems: f.Problems[:shown], More: len(f.Problems) - shown, whole: whole}
 		if f.Rule == brokersRule && len(report.Running) > 0 {
 			row.Title = "Brokers are fenced"
 		}
@@ -202,26 +198,6 @@ func inWords(report health.Report, whole bool) verdict {
 // isCutOff reports whether the node that serves the page reaches no other. No other can then name its address.
 func isCutOff(report health.Report) bool {
 	return slices.ContainsFunc(report.Causes, func(c causes.Cause) bool { return c.Kind == causes.Isolated && c.Address == "" })
-}
-
-// stateOf returns the tone and the text of a broker's badge. A fenced broker is called down only if nothing shows that it runs.
-func (v verdict) stateOf(b view.Broker) (tone, text string) {
-	words := map[causes.Kind]string{
-		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
-		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store fails",
-	}
-	for _, c := range v.report.Causes {
-		if c.Node == b.ID && words[c.Kind] != "" {
-			return "bad", words[c.Kind]
-		}
-	}
-	switch {
-	case !b.Fenced:
-		return "ok", "up"
-	case slices.Contains(v.report.Running, b.ID):
-		return "warn", "fenced"
-	}
-	return "bad", "down"
 }
 
 // warnOfDisks adds a finding for the disks that are nearly full, unless health.SpaceRule names them. That rule

@@ -55,7 +55,7 @@ func TestTheCauseComesFirst(t *testing.T) {
 		{Rule: "metadata-voters", State: health.Failed}, {Rule: "preferred-leaders", State: health.Warning}, {Rule: brokersRule, State: health.Failed},
 	}}, true)
 	v.warnOfDisks([]broker{{Disk: view.Disk{Total: 100}}})
-	if len(v.Findings) != 3 || v.Findings[0].Rule != brokersRule || len(v.Warnings) != 1 || v.Warnings[0].List() != "problems?q=preferred-leaders" {
+	if len(v.Findings) != 3 || v.Findings[0].Rule != brokersRule || len(v.Warnings) != 1 || v.Warnings[0].List() != "problems?only=preferred-leaders" {
 		t.Errorf("got %+v", v)
 	}
 }
@@ -67,11 +67,6 @@ func TestARunningBrokerIsNotCalledDown(t *testing.T) {
 	}, true)
 	if len(v.Causes) != 1 || len(v.Findings) != 1 || len(v.Warnings) != 0 || v.Findings[0].Title != "Brokers are fenced" {
 		t.Errorf("got %+v", v)
-	}
-	for b, want := range map[view.Broker]string{{ID: 1}: "port blocked", {ID: 2, Fenced: true}: "fenced", {ID: 3, Fenced: true}: "down", {ID: 4}: "up"} {
-		if _, got := v.stateOf(b); got != want {
-			t.Errorf("broker %d is %q, want %q", b.ID, got, want)
-		}
 	}
 }
 

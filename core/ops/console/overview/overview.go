@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/health"
 )
 
 //go:embed templates static
@@ -57,13 +58,8 @@ func show(ctx context.Context, r *frame.Request, past *history.History) error {
 	p.Hidden, p.Partial = layout.Hidden()
 	var storage view.Storage
 	var traffic history.Throughput
-	parts := []frame.Part{{What: "Health", Ask: func(ctx context.Context) error {
-		report, err := judge(ctx, r.Kafka)
-		if err == nil {
-			p.Health = inWords(report, p.Whole)
-		}
-		return err
-	}}}
+	var report health.Report
+	parts := []frame.Part{r.Health(&report)}
 	if p.Whole {
 		parts = append(parts, frame.Part{What: "Disks", Ask: func(ctx context.Context) (err error) {
 			storage, err = view.AskStorage(ctx, r.Kafka, layout.Live, nil)
@@ -78,6 +74,9 @@ func show(ctx context.Context, r *frame.Request, past *history.History) error {
 	}
 	r.Gather(ctx, parts...)
 	r.Absent("Throughput", traffic.Missing)
+	if !r.Lacks("Health") {
+		p.Health = inWords(report, p.Whole)
+	}
 
 	for _, t := range layout.Topics {
 		if t.IsInternal {
@@ -94,8 +93,8 @@ func show(ctx context.Context, r *frame.Request, past *history.History) error {
 	p.Disks, p.Rates = len(storage.Disks), len(traffic.Brokers)
 	rows := brokerRows(brokers, controller, layout, storage, traffic)
 	for i, b := range rows {
-		rows[i].Tone, rows[i].State = p.Health.stateOf(b.Broker)
-		if rows[i].Tone == "ok" {
+		rows[i].State = r.StateOf(b.Broker, report)
+		if rows[i].State.Tone == "ok" {
 			p.Well++
 		}
 	}

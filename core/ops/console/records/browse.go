@@ -31,6 +31,12 @@ func (s *section) browse(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return r.Render(page(r, "browse", data, err))
 	}
+	if chosen.Searches() {
+		return r.Redirect(beside(r, "search"))
+	}
+	if chosen.Until != "" {
+		data.Remarks = append(data.Remarks, "this list continues past Until, which applies only to its download")
+	}
 	scope := chosen.scope
 	if scope.Count == 0 || scope.Count > pagePartitions {
 		scope.Count = pagePartitions
@@ -54,7 +60,7 @@ func (s *section) browse(ctx context.Context, r *frame.Request) error {
 	data.show(r, found)
 	data.describe(r, reader, found)
 	p := page(r, "browse", data, nil)
-	p.Actions = []frame.Link{{Text: "Download", URL: chosen.pinned(frame.Path("topics", chosen.Topic, "records", "download"))}}
+	p.Actions = []frame.Link{{Text: "Download", URL: beside(r, "records", "download")}}
 	return r.Render(p)
 }
 

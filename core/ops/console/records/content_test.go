@@ -65,7 +65,7 @@ func TestLineKeepsBytes(t *testing.T) {
 	rec := &records.Record{Offset: 1<<53 + 1, Key: bytes.Repeat([]byte{0xff}, 20_000), Value: []byte("x" + strings.Repeat("€\"\n", 9000))}
 	var line bytes.Buffer
 	out := bufio.NewWriter(&line)
-	writeLine(out, "t", rec)
+	writeRecord(out, "t", rec)
 	out.Flush()
 	var got struct {
 		Offset, Value string

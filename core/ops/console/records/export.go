@@ -1,120 +1,119 @@
 package records
 
 import (
-	"bufio"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"unicode/utf8"
+	"math"
+	"net/http"
+	"strings"
+	"time"
 
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view/records"
 )
 
+// exportForm is the data of the template "export".
+type exportForm struct {
+	selection
+	Limit, Newest int64
+	Now           string // keeps a time such as -2h in the condition where the search had it
+}
+
+func exportPage(r *frame.Request, chosen selection, problem error) frame.Page {
+	return page(r, "export", exportForm{chosen, exportBytes, pageRecords, r.Value(frame.NowParameter)}, problem)
+}
+
 func (s *section) showExport(ctx context.Context, r *frame.Request) error {
-	if err := s.checkReadable(ctx, r); err != nil {
+	if _, err := s.checkReadable(ctx, r); err != nil {
 		return err
 	}
 	chosen, problem := selectionOf(r)
-	chosen.Committed = true // a program that reads the file would overlook the labels of aborted records
-	return r.Render(page(r, "export", struct {
-		selection
-		Limit int64
-	}{chosen, exportBytes}, problem))
+	// A program that reads the file would overlook the labels of aborted records. A search keeps its own choice, so that
+	// the file has the records that it has shown.
+	chosen.Committed = chosen.Committed || !chosen.Searches()
+	return r.Render(exportPage(r, chosen, problem))
 }
 
-// ending is the last line of an export that lacks something.
+// ending is the last line of a file that lacks something.
 type ending struct {
-	Incomplete []string `json:"incomplete"`
+	Incomplete []string `json:"incomplete,omitempty"`
 	Resume     string   `json:"resume,omitempty"`
+	Empty      string   `json:"empty,omitempty"` // why a file that had already begun has no records
 }
 
+// export sends the file. As long as that has not begun, a problem leads back to the form.
 func (s *section) export(ctx context.Context, r *frame.Request) error {
 	chosen, err := selectionOf(r)
-	if err != nil {
-		return err
+	file := &exportFile{request: r, topic: chosen.Topic, flushed: time.Now()}
+	if err == nil {
+		err = s.writeExport(ctx, r, chosen, file)
 	}
+	if err != nil && file.out == nil && r.WantsPage() && !frame.IsForbidden(err) {
+		return r.Render(exportPage(r, chosen, err))
+	}
+	return err
+}
+
+func (s *section) writeExport(ctx context.Context, r *frame.Request, chosen selection, file *exportFile) error {
 	defer s.scans.Join()()
-	reader, err := records.Open(ctx, r.Kafka, s.decoder, records.NewBudget(records.Limits{Bytes: exportBytes, Time: exportTime, Pace: &s.scans}), chosen.scope)
+	reader, scan, err := s.openExport(ctx, r, chosen)
 	if err != nil {
 		return err
 	}
-	if err := chosen.checkOffsets(reader); err != nil {
-		return err
+	var undecoded reasons
+	if chosen.matcher == nil {
+		_, err = scan.Run(ctx, file.add)
+	} else {
+		undecoded, err = file.addMatches(ctx, scan, chosen.matcher)
 	}
-	scan := reader.Scan(ctx, chosen.of)
-	out := bufio.NewWriterSize(r.Download(chosen.Topic+".jsonl", "application/x-ndjson"), 32<<10)
-	_, err = scan.Run(ctx, func(rec *records.Record) bool {
-		writeLine(out, chosen.Topic, rec)
-		_, failed := out.Write(nil) // reports an earlier error
-		return failed == nil
-	})
-	end := ending{Incomplete: reader.Notes()}
+	end := ending{Incomplete: append(reader.Notes(), undecoded.forSearch()...)}
 	if _, limited := errors.AsType[*records.LimitError](err); limited {
 		end.Resume = scan.Next.String()
 		end.Incomplete = append(end.Incomplete, fmt.Sprintf("the download has ended, because %v; download the same range again, and resume at %s", err, end.Resume))
 	} else if err != nil {
 		return err
 	}
-	if len(end.Incomplete) > 0 {
-		if err := json.NewEncoder(out).Encode(end); err != nil {
-			return err
+	if chosen.matcher != nil && chosen.matcher.Doubt() != nil {
+		end.Incomplete = append(end.Incomplete, chosen.matcher.Doubt().Warning())
+	}
+	if file.records == 0 && end.Resume == "" {
+		end.Empty = chosen.advice(reader, scan)
+		if file.out == nil {
+			return end.nothing()
 		}
 	}
-	return out.Flush()
+	return file.finish(end)
 }
 
-// writeLine writes a record as a line of JSON. An error stays in out. The offset is a string, because many readers of
-// JSON round large numbers.
-func writeLine(out *bufio.Writer, topic string, rec *records.Record) {
-	fmt.Fprint(out, "{")
-	writeField(out, "topic", []byte(topic))
-	fmt.Fprintf(out, `,"partition":%d,"offset":"%d","timestamp":%d,`, rec.Partition, rec.Offset, rec.Timestamp)
-	if rec.Kind != records.Plain {
-		fmt.Fprintf(out, `"transaction":%q,`, rec.Kind)
+// nothing returns the error for a download without records.
+func (e ending) nothing() error {
+	if len(e.Incomplete) > 0 {
+		return invalid("no record was found, but %s", strings.Join(e.Incomplete, "; "))
 	}
-	writeField(out, "key", rec.Key)
-	fmt.Fprint(out, ",")
-	writeField(out, "value", rec.Value)
-	fmt.Fprint(out, `,"headers":[`)
-	opening := "{"
-	for name, value := range rec.Headers.All() {
-		fmt.Fprint(out, opening)
-		writeField(out, "name", name)
-		fmt.Fprint(out, ",")
-		writeField(out, "value", value)
-		fmt.Fprint(out, "}")
-		opening = ",{"
-	}
-	fmt.Fprint(out, "]}\n")
+	return frame.Errorf(http.StatusNotFound, "there is nothing to download. %s", e.Empty)
 }
 
-// writeField writes bytes as null, as a string, or under NAME_base64 if they are not UTF-8. It encodes in pieces,
-// because escapes can make a value six times as large.
-func writeField(out *bufio.Writer, name string, b []byte) {
-	const piece = 3 << 12 // whole groups of base64
+// openExport prepares the scan of a download. A search is limited by the size of its matches instead of what it reads.
+func (s *section) openExport(ctx context.Context, r *frame.Request, chosen selection) (*records.Reader, *records.Scan, error) {
+	limits := records.Limits{Bytes: exportBytes, Time: exportTime, Pace: &s.scans}
+	if chosen.Searches() {
+		limits.Bytes = math.MaxInt64
+	}
+	reader, err := records.Open(ctx, r.Kafka, r.Decoder(), records.NewBudget(limits), chosen.scope)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := chosen.checkOffsets(reader); err != nil {
+		return nil, nil, err
+	}
 	switch {
-	case b == nil:
-		fmt.Fprintf(out, `%q:null`, name)
-		return
-	case !utf8.Valid(b):
-		fmt.Fprintf(out, `"%s_base64":"`, name)
-		for ; len(b) > 0; b = b[min(piece, len(b)):] {
-			fmt.Fprint(out, base64.StdEncoding.EncodeToString(b[:min(piece, len(b))]))
-		}
-	default:
-		fmt.Fprintf(out, `%q:"`, name)
-		for len(b) > 0 {
-			n := min(piece, len(b))
-			for n < len(b) && !utf8.RuneStart(b[n]) {
-				n++
-			}
-			quoted, _ := json.Marshal(string(b[:n])) // a string always encodes
-			fmt.Fprintf(out, "%s", quoted[1:len(quoted)-1])
-			b = b[n:]
-		}
+	case chosen.Searches():
+		s.decode(reader, chosen.As)
+		return reader, reader.Scan(ctx, chosen.searchRange()), nil
+	case chosen.of.From.IsLatest():
+		scan, err := reader.ScanNewest(ctx, chosen.of, pageRecords)
+		return reader, scan, withStatus(err)
 	}
-	fmt.Fprint(out, `"`)
+	return reader, reader.Scan(ctx, chosen.of), nil
 }

@@ -107,3 +107,11 @@ func (all *reasons) add(key, value schemas.Form) {
 		}
 	}
 }
+
+// forSearch words the reasons as notes of a search.
+func (all *reasons) forSearch() (notes []string) {
+	for _, line := range *all {
+		notes = append(notes, "the search may miss some, because "+frame.Visible(line))
+	}
+	return notes
+}

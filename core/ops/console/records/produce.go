@@ -1,7 +1,9 @@
 package records
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -51,8 +53,18 @@ type produceForm struct {
 	Topic, Partition string
 	Key, Value       field
 	Headers          []headerField
+	Copy             copied
 	Refusal          string // why the person cannot produce
 }
+
+// copied says where the record lies that a form is a copy of. It is zero for other forms.
+type copied struct{ Partition, Key string }
+
+func copyOf(partition int32, key []byte) copied {
+	return copied{strconv.Itoa(int(partition)), keyDigest(key)}
+}
+
+func keyDigest(key []byte) string { return fmt.Sprintf("%t.%x", key == nil, sha256.Sum256(key)) }
 
 // BlankHeader is the row for another header.
 func (produceForm) BlankHeader() headerField { return headerField{} }
@@ -61,6 +73,7 @@ func readProduceForm(topic string, posted url.Values) produceForm {
 	f := produceForm{
 		Topic: topic, Partition: strings.TrimSpace(posted.Get("partition")),
 		Key: field{posted.Get("key"), posted.Get("key-as")}, Value: field{posted.Get("value"), posted.Get("value-as")},
+		Copy: copied{posted.Get("copy-partition"), posted.Get("copy-key")},
 	}
 	names, values, kinds := posted["header-name"], posted["header-value"], posted["header-as"]
 	for i := range min(len(names), len(values), len(kinds)) {
@@ -84,10 +97,14 @@ func parseTarget(text string) (int32, error) {
 }
 
 func (f produceForm) draft() (d records.Draft, err error) {
-	if d.Partition, err = parseTarget(f.Partition); err != nil {
+	if d.Key, err = f.Key.bytes("the key"); err != nil {
 		return d, err
 	}
-	if d.Key, err = f.Key.bytes("the key"); err != nil {
+	partition := f.Partition
+	if partition == "" && keyDigest(d.Key) == f.Copy.Key {
+		partition = f.Copy.Partition // the original's producer may have had a partitioner of its own
+	}
+	if d.Partition, err = parseTarget(partition); err != nil {
 		return d, err
 	}
 	if d.Value, err = f.Value.bytes("the value"); err != nil {
@@ -112,22 +129,33 @@ func showProduce(ctx context.Context, r *frame.Request) error {
 
 // offerProduce shows the form, or why the person cannot use it.
 func offerProduce(ctx context.Context, r *frame.Request, f produceForm) error {
-	topics, err := view.LookupTopics(ctx, r.Admin, f.Topic)
-	switch {
-	case err != nil:
+	topic, refusal, err := lookUpWritable(ctx, r, f.Topic)
+	if err != nil {
 		return err
-	case r.ReadOnly():
-		f.Refusal = "This console is read-only."
-	case topics[f.Topic].IsInternal:
-		f.Refusal = "Only the brokers write to this topic."
-	case !r.May(acl.Write, acl.Resource{Type: acl.Topic, Name: f.Topic}):
-		f.Refusal = "That needs the permission to write to this topic, which " + frame.Visible(r.Principal) + " does not have."
 	}
-	return r.Render(page(r, "produce", f, nil))
+	if refusal != nil {
+		f.Refusal = frame.Visible(frame.Sentence(refusal))
+	}
+	return r.Render(page(r, "produce", f, r.About(topic)))
+}
+
+// lookUpWritable identifies a topic. refusal says why the person cannot write to it.
+func lookUpWritable(ctx context.Context, r *frame.Request, name string) (topic frame.Fact, refusal, err error) {
+	layout, err := view.AskLayout(ctx, r.Local(), name)
+	if err != nil {
+		return frame.TopicFact(name, [16]byte{}), nil, err // no topic has that id
+	}
+	refusal = cmp.Or(r.Require(acl.Write, acl.Resource{Type: acl.Topic, Name: name}), frame.CheckWritable(name, layout.Replication.Topics[name].Mirror))
+	return frame.TopicFact(name, layout.Topics[0].TopicID), refusal, nil
 }
 
 func produce(ctx context.Context, r *frame.Request) error {
 	f := readProduceForm(r.Name("topic"), r.HTTP.PostForm)
+	topic, refusal, err := lookUpWritable(ctx, r, f.Topic)
+	// Whatever is wrong, the form comes back with what was typed.
+	if err := cmp.Or(err, refusal, r.About(topic)); err != nil {
+		return r.Render(page(r, "produce", f, err))
+	}
 	var at records.Place
 	draft, err := f.draft()
 	if err == nil {

@@ -139,7 +139,8 @@ func (s *section) downloadRecord(ctx context.Context, r *frame.Request) (err err
 		switch {
 		case part == "json":
 			out := bufio.NewWriter(r.Download(name+".json", "application/json"))
-			writeLine(out, topic, rec)
+			writeRecord(out, topic, rec)
+			fmt.Fprintln(out)
 			err = out.Flush()
 		case !known:
 			err = frame.Errorf(http.StatusNotFound, "a record has no part %q, only key, value and json", part)

@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/protocol/record"
@@ -21,7 +22,14 @@ const maxEditedBytes = 512 << 10
 // original is a stored record that is to be written again.
 type original struct {
 	records.Excerpt
-	draft records.Draft
+	draft   records.Draft
+	topicID [16]byte
+}
+
+// facts identifies the record. A partition that has lost its end may have another record at the same offset.
+func (o original) facts(topic string) []frame.Fact {
+	content := fmt.Sprintf("%d %x %x", o.Timestamp, sha256.Sum256(o.draft.Key), sha256.Sum256(o.draft.Value))
+	return []frame.Fact{frame.TopicFact(topic, o.topicID), {Name: "record", Value: content, Otherwise: "another record has taken this offset"}}
 }
 
 // loadOriginal copies the record that the address names.
@@ -29,16 +37,19 @@ func (s *section) loadOriginal(ctx context.Context, r *frame.Request) (o origina
 	if r.ReadOnly() {
 		return o, frame.ErrReadOnly
 	}
-	if _, err := s.withRecord(ctx, r, &formats{}, func(rec *records.Record) {
-		o = original{rec.Excerpt(records.Sizes{Key: 80, Value: 240}), records.Draft{Key: bytes.Clone(rec.Key), Value: bytes.Clone(rec.Value)}}
+	reader, err := s.withRecord(ctx, r, &formats{}, func(rec *records.Record) {
+		o.Excerpt = rec.Excerpt(records.Sizes{Key: 80, Value: 240})
+		o.draft = records.Draft{Key: bytes.Clone(rec.Key), Value: bytes.Clone(rec.Value)}
 		for name, value := range rec.Headers.All() {
 			if len(o.draft.Headers) < maxHeaders {
 				o.draft.Headers = append(o.draft.Headers, record.Header{Key: string(name), Value: bytes.Clone(value)})
 			}
 		}
-	}); err != nil {
+	})
+	if err != nil {
 		return o, err
 	}
+	o.topicID = reader.TopicID()
 	switch {
 	case o.Kind.IsControl():
 		return o, invalid("only a broker writes the marker of a transaction")
@@ -60,10 +71,13 @@ func (s *section) resend(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return err
 	}
+	if !r.MayChangeSome(acl.Write, acl.Topic) {
+		return frame.Errorf(http.StatusForbidden, "that needs the permission to write to a topic, which %s does not have", r.Principal)
+	}
 	topic := r.Name("topic")
 	f := resendForm{Excerpt: o.Excerpt, URL: recordURL(topic, o.Partition, o.Offset), To: cmp.Or(r.Value("to"), topic), WantPartition: r.Value("partition")}
-	if r.HTTP.Method != http.MethodPost {
-		return r.Render(page(r, "resend", f, nil))
+	if err := r.About(o.facts(topic)...); err != nil || !r.Submitted() {
+		return r.Render(page(r, "resend", f, err))
 	}
 	var at records.Place
 	o.draft.Partition, err = parseTarget(f.WantPartition)
@@ -95,7 +109,7 @@ func (s *section) editCopy(ctx context.Context, r *frame.Request) error {
 	if size > maxEditedBytes {
 		return invalid("the record is larger than %s, which is too large to edit; send it again as it is", frame.FormatBytes(maxEditedBytes))
 	}
-	f := produceForm{Topic: r.Name("topic"), Partition: strconv.Itoa(int(o.Partition)), Key: fieldOf(o.draft.Key, "\n\t"), Value: fieldOf(o.draft.Value, "\n\t")}
+	f := produceForm{Topic: r.Name("topic"), Copy: copyOf(o.Partition, o.draft.Key), Key: fieldOf(o.draft.Key, "\n\t"), Value: fieldOf(o.draft.Value, "\n\t")}
 	for _, h := range o.draft.Headers {
 		f.Headers = append(f.Headers, headerField{h.Key, fieldOf(h.Value, "")})
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/core/ops/console/frame"
@@ -13,36 +15,40 @@ import (
 // reportInterval is how often a search sends its progress and its matches.
 const reportInterval = 200 * time.Millisecond
 
-// status is an event that follow.js shows. It has sentences instead of counts, which JavaScript could round.
+// status is the event that follow.js shows. It has sentences instead of counts, which JavaScript could round. Its rows
+// and its address to resume at come together, so that a stream that is cancelled neither loses nor repeats a row.
 type status struct {
+	Rows     string   `json:"rows,omitempty"` // HTML
 	Text     string   `json:"text"`
 	Fraction float64  `json:"fraction"`
 	Notes    []string `json:"notes"`
 	// Resume is the address of the stream that continues from here, or empty at the end.
 	Resume string `json:"resume"`
+	// Advice is shown if a search has found nothing.
+	Advice string `json:"advice,omitempty"`
+	// Replaced says that the earlier rows of a tail are from a topic that no longer exists.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
-// queryOf keeps the blanks around the text, since they may be what is searched for.
-func queryOf(r *frame.Request) records.Query {
-	return records.Query{Text: r.HTTP.URL.Query().Get("q"), In: r.Value("in"), Match: r.Value("match"), Where: r.Value("where")}
+// following is the data of a page with a stream.
+type following struct {
+	selection
+	Events  string // the address of the stream, or empty
+	TopicID string
 }
 
 func (s *section) showSearch(ctx context.Context, r *frame.Request) error {
-	if err := s.checkReadable(ctx, r); err != nil {
+	id, err := s.checkReadable(ctx, r)
+	if err != nil {
 		return err
 	}
 	chosen, problem := selectionOf(r)
-	data := struct {
-		selection
-		Query  records.Query
-		Events string
-	}{selection: chosen, Query: queryOf(r)}
-	if q := data.Query; q.Text+q.Where != "" && problem == nil {
-		if _, problem = q.Compile(); problem == nil {
-			data.Events = frame.Query(chosen.pinned(frame.Path("topics", chosen.Topic, "search", "events")), "q", q.Text, "in", q.In, "match", q.Match, "where", q.Where)
-		}
+	if !chosen.Searches() || problem != nil {
+		return r.Render(page(r, "search", following{selection: chosen}, problem))
 	}
-	return r.Render(page(r, "search", data, problem))
+	p := page(r, "search", following{chosen, frame.Query(beside(r, "search", "events"), topicParameter, id), id}, nil)
+	p.Actions = []frame.Link{{Text: "Download the matches", URL: beside(r, "records", "download")}}
+	return r.Render(p)
 }
 
 func (s *section) search(ctx context.Context, r *frame.Request) error {
@@ -50,21 +56,23 @@ func (s *section) search(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return err
 	}
-	matcher, err := queryOf(r).Compile()
-	if err != nil {
-		return invalid("%w", err)
+	if !chosen.Searches() {
+		return invalid("there is no text to search for")
 	}
 	defer s.scans.Join()()
-	reader, err := records.Open(ctx, r.Kafka, s.decoder, records.NewBudget(records.Limits{Bytes: searchBytes, Time: searchTime, Pace: &s.scans}), chosen.scope)
+	reader, err := records.Open(ctx, r.Kafka, r.Decoder(), records.NewBudget(records.Limits{Bytes: searchBytes, Time: searchTime, Pace: &s.scans}), chosen.scope)
 	if err != nil {
 		return err
+	}
+	if isReplaced(r, reader) {
+		return frame.Errorf(http.StatusConflict, "topic %s was deleted and created again; search again", chosen.Topic)
 	}
 	if err := chosen.checkOffsets(reader); err != nil {
 		return err
 	}
 	s.list(reader, chosen)
-	run := &searching{request: r, chosen: chosen, reader: reader, scan: reader.Scan(ctx, chosen.of)}
-	return run.until(ctx, matcher)
+	run := &searching{request: r, chosen: chosen, reader: reader, scan: reader.Scan(ctx, chosen.searchRange())}
+	return run.until(ctx, chosen.matcher)
 }
 
 // searching is a search up to its first limit.
@@ -113,22 +121,47 @@ func (s *searching) until(ctx context.Context, matcher *records.Matcher) error {
 
 func (s *searching) report(state string, unfinished bool) error {
 	events := s.request.Events()
-	if len(s.unsent) > 0 {
-		if err := events.SendHTML("rows", "rows", s.chosen.rows(s.unsent)); err != nil {
-			return err
-		}
+	html, err := events.HTML("rows", s.chosen.rows(s.unsent))
+	if err != nil {
+		return err
 	}
 	s.unsent, s.reported = nil, time.Now()
-	now := status{Fraction: 1, Notes: s.reader.Notes()}
-	for _, line := range s.undecoded {
-		now.Notes = append(now.Notes, "the search may miss some, because "+frame.Visible(line))
-	}
+	now := status{Rows: html, Fraction: 1, Notes: append(s.reader.Notes(), s.undecoded.forSearch()...)}
 	if s.doubt != nil {
 		now.Notes = append(now.Notes, frame.Visible(s.doubt.Warning()))
 	}
 	now.Text = fmt.Sprintf("%s: %s of %s read.", state, frame.FormatNumber(s.scan.Done), frame.Plural(s.scan.Total, "offset"))
 	if unfinished {
 		now.Fraction, now.Resume = float64(s.scan.Done)/float64(max(s.scan.Total, 1)), s.request.Self("resume", s.scan.Next)
+	} else {
+		now.Advice = frame.Visible(s.chosen.advice(s.reader, s.scan))
 	}
 	return events.Send("status", now)
+}
+
+// advice says why a finished scan may have found nothing.
+func (s selection) advice(reader *records.Reader, scan *records.Scan) string {
+	if len(reader.Notes()) > 0 {
+		return "Some records could not be read, so there may be more. Try again later."
+	}
+	if scan.Total == 0 {
+		return "The range has no records. Choose other partitions, or another From or Until."
+	}
+	if !s.Searches() {
+		return "The offsets of the range hold no records, or none that are committed."
+	}
+	part, read := "value", "in the range"
+	if s.Query.In == "key" {
+		part = "key"
+	}
+	if s.Resume != "" {
+		read = "after " + s.Resume
+	}
+	switch unseen := s.matcher.Unseen(); {
+	case len(unseen) > 0:
+		return fmt.Sprintf("No %s %s has the field %s. Open a record to see its fields; upper and lower case differ.", part, read, strings.Join(unseen, " or "))
+	case s.Query.Text == "":
+		return "Records have these fields, but none meets the condition. Try another value, ~ for contains, or another range."
+	}
+	return "Try a shorter text, another range, or a search in everything."
 }

@@ -33,16 +33,19 @@ const (
 
 	exportBytes = 256 << 20
 	exportTime  = 10 * time.Minute
+	// exportSilence is how long a download may send nothing, which a proxy would take for a failure.
+	exportSilence = 5 * time.Second
 
 	tailInterval = 500 * time.Millisecond
 	tailRecords  = 50 // in each interval
 	tailBytes    = 1 << 30
 	tailTime     = time.Hour // the frame ends a stream earlier
+	// tailCursorBytes keeps the address that resumes a tail within the listener's limit for headers.
+	tailCursorBytes = 6 << 10
 )
 
 // section is what the requests of a node share.
 type section struct {
-	decoder  *records.Decoder
 	registry *schemas.Registry // may be nil
 	// Tails mostly wait, so they would only slow down the scans if they shared a pace.
 	scans, tails records.Pace
@@ -50,7 +53,7 @@ type section struct {
 
 // Section returns the pages. registry may be nil.
 func Section(registry *schemas.Registry) frame.Section {
-	s := &section{decoder: records.NewDecoder(), registry: registry}
+	s := &section{registry: registry}
 	const topic = "/topics/{topic}"
 	return frame.Section{
 		Name: "records", Files: files,
@@ -79,7 +82,7 @@ func Section(registry *schemas.Registry) frame.Section {
 func page(r *frame.Request, template string, data any, problem error) frame.Page {
 	p := frame.TopicPage(r.Name("topic"))
 	p.Template, p.Data, p.Problem = template, data, problem
-	p.Styles, p.Scripts = []string{"records.css"}, []string{"../frame/zone.js", "forms.js", "follow.js", "open.js"}
+	p.Styles, p.Scripts = []string{"records.css"}, []string{"forms.js", "follow.js", "open.js"}
 	return p
 }
 

@@ -3,7 +3,9 @@ package records
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,9 +22,11 @@ type selection struct {
 	Committed                             bool
 	Fields                                string // the JSON fields that get a column
 	Columns                               []records.Column
+	Query                                 records.Query // its zero value selects every record
 
-	scope records.Scope
-	of    records.Range
+	matcher *records.Matcher // nil without a query
+	scope   records.Scope
+	of      records.Range
 }
 
 // selectionOf reads the parameters. With an error, it still returns what was typed.
@@ -30,6 +34,8 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 	s = selection{
 		Topic: r.Name("topic"), Partition: r.Value("partition"), From: r.Value("from"), Until: r.Value("until"),
 		Resume: r.Value("resume"), As: formatsOf(r), Committed: r.Value("committed") != "", Fields: r.Value("columns"),
+		// The blanks around the text may be what is searched for.
+		Query: records.Query{Text: r.HTTP.URL.Query().Get("q"), In: r.Value("in"), Match: r.Value("match"), Where: r.Value("where")},
 	}
 	s.scope = records.Scope{Topic: s.Topic, Committed: s.Committed}
 	if s.scope.First, s.scope.Count, err = parsePartitions(s.Partition); err != nil {
@@ -38,12 +44,12 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 	if s.Columns, err = records.ParseColumns(s.Fields); err != nil {
 		return s, invalid("columns: %w", err)
 	}
-	if s.of.From, err = parsePosition(r, "from", cmp.Or(s.From, "earliest")); err != nil {
+	if s.of.From, err = parsePosition(r, frame.Position{Field: "from", Label: "From", Text: cmp.Or(s.From, "earliest")}); err != nil {
 		return s, err
 	}
 	if s.Until != "" {
 		s.of.Until = new(view.ResetTarget)
-		if *s.of.Until, err = parsePosition(r, "until", s.Until); err != nil {
+		if *s.of.Until, err = parsePosition(r, frame.Position{Field: "until", Label: "Until just before", Text: s.Until, End: true}); err != nil {
 			return s, err
 		}
 	}
@@ -52,7 +58,41 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 			return s, invalid("resume: %w", err)
 		}
 	}
-	return s, nil
+	if s.Searches() {
+		s.matcher, err = compile(r, s.Query)
+	}
+	return s, err
+}
+
+// Searches reports whether only some records of the range are selected.
+func (s selection) Searches() bool { return s.Query.Text != "" || s.Query.Where != "" }
+
+// compile reads the times in a condition as those of From and Until.
+func compile(r *frame.Request, q records.Query) (matcher *records.Matcher, err error) {
+	if q.Now, err = r.Now(); err != nil {
+		return nil, err
+	}
+	if matcher, err = q.Compile(); err != nil {
+		return nil, invalid("%w", err)
+	}
+	for _, at := range matcher.Times() {
+		r.UsesTime("The JSON field is compared with", at)
+	}
+	later := q
+	later.Now = q.Now.Add(time.Hour)
+	if other, err := later.Compile(); err == nil && !slices.EqualFunc(other.Times(), matcher.Times(), time.Time.Equal) {
+		r.PinNow() // the condition has a time such as -2h
+	}
+	return matcher, nil
+}
+
+// searchRange returns the range for a search. From the newest record, a search covers everything, as a list does.
+func (s selection) searchRange() records.Range {
+	of := s.of
+	if of.From.IsLatest() {
+		of.From = view.ResetTarget{}
+	}
+	return of
 }
 
 func invalid(format string, args ...any) error {
@@ -76,12 +116,12 @@ func parsePartitions(text string) (first, count int32, err error) {
 	return int32(a), int32(b - a + 1), nil
 }
 
-// parsePosition reads a time without a zone as UTC. In a browser, zone.js has added the zone.
-func parsePosition(r *frame.Request, field, text string) (view.ResetTarget, error) {
-	synonym := map[string]string{"oldest": "earliest", "newest": "latest"}[strings.ToLower(text)] // the pages' own words
-	target, err := r.ParseTarget(cmp.Or(synonym, text))
+func parsePosition(r *frame.Request, p frame.Position) (view.ResetTarget, error) {
+	synonym := map[string]string{"oldest": "earliest", "newest": "latest"}[strings.ToLower(p.Text)] // the pages' own words
+	p.Text = cmp.Or(synonym, p.Text)
+	target, err := r.ParsePosition(p)
 	if err != nil {
-		return target, invalid("%s: %w", field, err)
+		return target, invalid("%s: %w", p.Field, err)
 	}
 	return target, nil
 }
@@ -103,27 +143,9 @@ func (s selection) checkOffsets(reader *records.Reader) error {
 	return nil
 }
 
-// pinned returns an address with the selection. Times such as -2h are made absolute, so that the range does not move
-// when a scan is resumed.
-func (s selection) pinned(address string) string {
-	pin := func(typed string, target *view.ResetTarget) string {
-		if target != nil {
-			if at, ok := target.Time(); ok {
-				return at.UTC().Format(time.RFC3339Nano)
-			}
-		}
-		return typed
-	}
-	return frame.Query(s.link(address), "from", pin(s.From, &s.of.From), "until", pin(s.Until, s.of.Until))
-}
-
-// link returns an address with the parameters that apply to every tab.
-func (s selection) link(address string) string {
-	committed := ""
-	if s.Committed {
-		committed = "on"
-	}
-	return frame.Query(s.As.Link(address), "partition", s.Partition, "committed", committed, "columns", s.Fields)
+// beside returns the address of another page of the topic, with the same selection.
+func beside(r *frame.Request, segments ...any) string {
+	return r.Beside(frame.Path(append([]any{"topics", r.Name("topic")}, segments...)...), "before", "", "after", "")
 }
 
 // list prepares a reader for the rows of a selection. Text and hex show the stored bytes from their beginning.
@@ -135,13 +157,27 @@ func (s *section) list(reader *records.Reader, chosen selection) {
 
 // openBriefly opens a reader with the budget of a page.
 func (s *section) openBriefly(ctx context.Context, r *frame.Request, scope records.Scope) (*records.Reader, error) {
-	return records.Open(ctx, r.Kafka, s.decoder, records.NewBudget(records.Limits{Bytes: pageBytes, Time: pageTime}), scope)
+	return records.Open(ctx, r.Kafka, r.Decoder(), records.NewBudget(records.Limits{Bytes: pageBytes, Time: pageTime}), scope)
 }
 
-// checkReadable fails for a topic that does not exist or that the person may not read.
-func (s *section) checkReadable(ctx context.Context, r *frame.Request) error {
-	_, err := s.openBriefly(ctx, r, records.Scope{Topic: r.Name("topic"), Count: 1})
-	return err
+// checkReadable returns the id of the topic. It fails for one that does not exist or that the person may not read.
+func (s *section) checkReadable(ctx context.Context, r *frame.Request) (topicID string, err error) {
+	reader, err := s.openBriefly(ctx, r, records.Scope{Topic: r.Name("topic"), Count: 1})
+	if err != nil {
+		return "", err
+	}
+	return idOf(reader), nil
+}
+
+// topicParameter holds the id of the topic in which a stream has begun.
+const topicParameter = "topic-id"
+
+func idOf(reader *records.Reader) string { return fmt.Sprintf("%x", reader.TopicID()) }
+
+// isReplaced reports whether the topic is another one than that in which the stream has begun.
+func isReplaced(r *frame.Request, reader *records.Reader) bool {
+	id := r.Value(topicParameter)
+	return id != "" && id != idOf(reader)
 }
 
 // rows is the data of the template with that name.

@@ -6,19 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
-func partitionCount(ctx context.Context, r *frame.Request, topic string) (int, error) {
-	layout, err := view.AskLayout(ctx, r.Local(), topic)
+// lookUp returns the topic that the address names, and the source of its mirror, if any.
+func lookUp(ctx context.Context, r *frame.Request) (t kmsg.MetadataResponseTopic, mirror string, err error) {
+	name := r.Name("topic")
+	layout, err := view.AskLayout(ctx, r.Local(), name)
 	if err != nil {
-		return 0, err
+		return t, "", err
 	}
-	return len(layout.Topics[0].Partitions), nil
+	return layout.Topics[0], layout.Replication.Topics[name].Mirror, nil
 }
 
 func growPage(r *frame.Request, has int, problem error) frame.Page {
@@ -27,22 +28,23 @@ func growPage(r *frame.Request, has int, problem error) frame.Page {
 	return page
 }
 
-func showGrow(ctx context.Context, r *frame.Request) error {
-	if r.ReadOnly() {
-		return frame.ErrReadOnly
-	}
-	has, err := partitionCount(ctx, r, r.Name("topic"))
-	if err != nil {
-		return err
-	}
-	return r.Render(growPage(r, has, nil))
-}
-
+// grow shows its form, and takes it.
 func grow(ctx context.Context, r *frame.Request) error {
 	name := r.Name("topic")
-	has, err := partitionCount(ctx, r, name)
+	if err := r.Require(acl.Alter, resource(name)); err != nil {
+		return err
+	}
+	t, mirror, err := lookUp(ctx, r)
 	if err != nil {
 		return err
+	}
+	if err := frame.CheckWritable(name, mirror); err != nil {
+		return err
+	}
+	has := len(t.Partitions)
+	err = r.About(frame.TopicFact(name, t.TopicID), partitionsFact(has))
+	if err != nil || !r.Submitted() {
+		return r.Render(growPage(r, has, err))
 	}
 	wanted, err := count(r.Value("partitions"), "partitions", 32)
 	if err == nil && int(wanted) <= has {
@@ -63,44 +65,6 @@ func grow(ctx context.Context, r *frame.Request) error {
 	return r.Done(frame.Path("topics", name), fmt.Sprintf("Topic %s now has %s.", name, frame.Plural(wanted, "partition")))
 }
 
-// remove deletes a topic once the person has typed its name.
-func remove(ctx context.Context, r *frame.Request) error {
-	name := r.Name("topic")
-	if internal, ok := settings.FindInternalTopic(name); ok {
-		return invalid("%s is an internal topic, and holds %s; only the command quorate topic delete can delete it", name, internal.Holds)
-	}
-	c := frame.Confirmation{
-		Title: "Delete topic " + name + "?", Text: "This cannot be undone. It destroys:",
-		Button: "Delete the topic", Type: name, Cancel: frame.Path("topics", name),
-	}
-	if !r.Confirmed(c) {
-		t, err := load(ctx, r, new(map[string]history.Rate))
-		if err != nil {
-			return err
-		}
-		c.Items = []string{t.contents(), "its settings", "the offsets that consumer groups have committed for it"}
-		return r.Confirm(c)
-	}
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TopicNames, req.Topics = []string{name}, []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}
-	resp, err := req.RequestWith(ctx, r.Local())
-	if err == nil {
-		err = failure.ExplainCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
-	}
-	if err != nil {
-		return failure.Of("delete topic "+name, err)
-	}
-	return r.Done("topics", fmt.Sprintf("Deleted topic %s.", name))
-}
-
-// contents describes what the topic holds: "6 partitions with 1,200 records (3 MiB)".
-func (t topic) contents() string {
-	records := frame.Plural(t.Records, "record")
-	if t.Partial {
-		records = "an unknown number of records"
-	}
-	if t.Size > 0 {
-		records += " (" + t.SizeText() + ")"
-	}
-	return frame.Plural(t.Partitions, "partition") + " with " + records
+func partitionsFact(count int) frame.Fact {
+	return frame.Fact{Name: "partitions", Value: count, Otherwise: "the topic has got more partitions"}
 }

@@ -27,14 +27,17 @@ func createPage(form url.Values, problem error) frame.Page {
 	return frame.Page{Template: "create", Title: "Create a topic", Crumbs: []frame.Link{{Text: "Topics", URL: "topics"}}, Data: form, Problem: problem}
 }
 
-func showCreate(_ context.Context, r *frame.Request) error {
+// create shows its form, and takes it. The form has no facts: the brokers refuse a name that is taken.
+func create(ctx context.Context, r *frame.Request) error {
 	if r.ReadOnly() {
 		return frame.ErrReadOnly
 	}
-	return r.Render(createPage(url.Values{}, nil))
-}
-
-func create(ctx context.Context, r *frame.Request) error {
+	if !mayCreate(r) {
+		return frame.Errorf(http.StatusForbidden, "that needs the permission to create a topic, which %s does not have", r.Principal)
+	}
+	if err := r.About(); err != nil || !r.Submitted() {
+		return r.Render(createPage(r.HTTP.PostForm, err))
+	}
 	notice, err := createTopic(ctx, r)
 	if err != nil {
 		return r.Render(createPage(r.HTTP.PostForm, err))
@@ -56,7 +59,7 @@ func createTopic(ctx context.Context, r *frame.Request) (notice string, err erro
 		return "", err
 	}
 	for _, key := range []string{"retention.ms", "cleanup.policy", settings.Replication} {
-		value, err := plainValue(key, r.Value(key))
+		value, err := frame.PlainSetting(key, r.Value(key))
 		if err != nil {
 			return "", err
 		}
@@ -122,7 +125,7 @@ func parseSettings(text string) (map[string]*string, error) {
 		case configs[key] != nil:
 			return nil, invalid("%s is set twice", key)
 		default:
-			plain, err := plainValue(key, parse.Clean(value))
+			plain, err := frame.PlainSetting(key, parse.Clean(value))
 			if err != nil {
 				return nil, err
 			}

@@ -10,19 +10,32 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
 // topic is everything that the pages know about a topic, except for its settings.
 type topic struct {
 	summary
-	ID      string
+	id      [16]byte
 	Rows    []partition
 	Tiers   tiers
 	Records int64 // the distance between start and end offsets; compaction and transactions make it an upper bound
 	Partial bool  // Records lacks some partitions
+}
+
+// ID returns the topic's id as Kafka's tools show it.
+func (t topic) ID() string { return base64.RawURLEncoding.EncodeToString(t.id[:]) }
+
+func (t topic) fact() frame.Fact { return frame.TopicFact(t.Name, t.id) }
+
+// ends returns the end offsets of the partitions.
+func (t topic) ends() (ends records.Cursor) {
+	for _, p := range t.Rows {
+		ends = append(ends, p.End)
+	}
+	return ends
 }
 
 // partition is a row of a topic's page.
@@ -30,7 +43,11 @@ type partition struct {
 	kmsg.MetadataResponseTopicPartition
 	replication.State
 	Start, End, Size int64 // -1 if it is not known
+	seen             *traffic
 }
+
+// Silent reports whether a broker has not answered.
+func (p partition) Silent(broker int32) bool { return p.seen.silent[broker] }
 
 // Records returns the distance between the partition's offsets.
 func (p partition) Records() int64 { return p.End - p.Start }
@@ -38,8 +55,8 @@ func (p partition) Records() int64 { return p.End - p.Start }
 // InSync reports whether a replica is in the ISR.
 func (p partition) InSync(broker int32) bool { return slices.Contains(p.ISR, broker) }
 
-// load fails only if the topic cannot be described at all. It gathers further parts, which may fill rates.
-func load(ctx context.Context, r *frame.Request, rates *map[string]history.Rate, parts ...frame.Part) (topic, error) {
+// load fails only if the topic cannot be described at all. It gathers further parts, which may fill seen.
+func load(ctx context.Context, r *frame.Request, seen *traffic, parts ...frame.Part) (topic, error) {
 	name := r.Name("topic")
 	layout, err := view.AskLayout(ctx, r.Local(), name)
 	if err != nil {
@@ -59,10 +76,10 @@ func load(ctx context.Context, r *frame.Request, rates *map[string]history.Rate,
 		return listErr
 	}})...)
 
-	t := topic{summary: summarize(own, layout, storage, *rates), Tiers: tiered, ID: base64.RawURLEncoding.EncodeToString(own.TopicID[:])}
+	t := topic{summary: summarize(own, layout, storage, *seen), Tiers: tiered, id: own.TopicID}
 	for _, p := range own.Partitions {
 		id := view.PartitionID{Topic: name, Partition: p.Partition}
-		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1}
+		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1, seen: seen}
 		if size, ok := storage.Sizes[id]; ok {
 			row.Size = size
 		}
@@ -88,8 +105,8 @@ type topicPage struct {
 }
 
 func (p pages) describe(ctx context.Context, r *frame.Request) error {
-	var rates map[string]history.Rate
-	t, err := load(ctx, r, &rates, p.ratesPart(r, &rates))
+	var seen traffic
+	t, err := load(ctx, r, &seen, p.ratesPart(r, &seen))
 	if err != nil {
 		return err
 	}

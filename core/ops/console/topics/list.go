@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,6 +23,15 @@ type summary struct {
 	Replication replication.Topic
 	Size        int64 // of one copy; -1 if it is not known
 	Unsized     bool  // Size lacks some partitions
+	// Unconfirmed counts the partitions with an in-sync replica on a broker that has not answered. Without a majority,
+	// the metadata keeps calling it in sync.
+	Unconfirmed int
+}
+
+// traffic is what the brokers have said about their topics just now.
+type traffic struct {
+	rates  map[string]history.Rate
+	silent map[int32]bool // the brokers that have not answered
 }
 
 // SizeText formats the size, or as much of it as is known.
@@ -32,11 +42,14 @@ func (s summary) SizeText() string {
 	return frame.FormatBytes(s.Size)
 }
 
-func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.Storage, rates map[string]history.Rate) summary {
-	s := summary{Name: *t.Topic, Internal: t.IsInternal, Rate: rates[*t.Topic], Replication: layout.Replication.Topics[*t.Topic], Size: -1}
+func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.Storage, seen traffic) summary {
+	s := summary{Name: *t.Topic, Internal: t.IsInternal, Rate: seen.rates[*t.Topic], Replication: layout.Replication.Topics[*t.Topic], Size: -1}
 	s.Add(t.Partitions...)
 	for _, p := range t.Partitions {
 		s.Replicas = max(s.Replicas, len(p.Replicas))
+		if slices.ContainsFunc(p.ISR, func(id int32) bool { return seen.silent[id] }) {
+			s.Unconfirmed++
+		}
 		if size, ok := storage.Sizes[view.PartitionID{Topic: s.Name, Partition: p.Partition}]; ok {
 			s.Size = max(s.Size, 0) + size
 		} else {
@@ -56,10 +69,13 @@ func sizesPart(r *frame.Request, layout view.Layout, only []kmsg.DescribeLogDirs
 	}}
 }
 
-func (p pages) ratesPart(r *frame.Request, into *map[string]history.Rate) frame.Part {
+func (p pages) ratesPart(r *frame.Request, into *traffic) frame.Part {
 	return frame.Part{What: "Rates", Ask: func(ctx context.Context) error {
-		var missing history.Missing
-		*into, missing = p.past.TopicRates(ctx, r.Identity())
+		rates, missing := p.past.TopicRates(ctx, r.Identity())
+		*into = traffic{rates, map[int32]bool{}}
+		for _, absent := range missing {
+			into.silent[absent.Broker] = true
+		}
 		r.Absent("Rates", missing)
 		return nil
 	}}
@@ -81,8 +97,8 @@ func (p pages) list(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	var storage view.Storage
-	var rates map[string]history.Rate
-	r.Gather(ctx, sizesPart(r, layout, nil, &storage), p.ratesPart(r, &rates))
+	var seen traffic
+	r.Gather(ctx, sizesPart(r, layout, nil, &storage), p.ratesPart(r, &seen))
 
 	data := listPage{
 		ShowInternal: r.Value("internal") != "", Toggle: r.Self("internal", "1", "page", ""),
@@ -97,7 +113,7 @@ func (p pages) list(ctx context.Context, r *frame.Request) error {
 			data.Internal++
 		}
 		if !t.IsInternal || data.ShowInternal {
-			rows = append(rows, summarize(t, layout, storage, rates))
+			rows = append(rows, summarize(t, layout, storage, seen))
 		}
 	}
 	data.Table = frame.NewTable(r, rows, listSpec(data.ShowSizes))
@@ -111,7 +127,7 @@ func (p pages) list(ctx context.Context, r *frame.Request) error {
 func listSpec(withSizes bool) frame.TableSpec[summary] {
 	columns := []frame.Column[summary]{
 		{Title: "Topic", Key: "name", Compare: frame.By(func(s summary) string { return s.Name })},
-		{Title: "State", Key: "state", Compare: frame.By(func(s summary) int64 { return -(int64(s.Offline)<<32 + int64(s.UnderReplicated)) })},
+		{Title: "State", Key: "state", Compare: frame.By(func(s summary) int64 { return -(int64(s.Offline)<<32 + int64(s.UnderReplicated+s.Unconfirmed)) })},
 		{Title: "Replication", Key: "replication", Class: "wide", Compare: frame.By(func(s summary) string { return s.Replication.Mechanism() })},
 		{Title: "Partitions", Key: "partitions", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) int { return s.Partitions })},
 		{Title: "Records/s", Key: "records", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) float64 { return s.RecordsIn })},

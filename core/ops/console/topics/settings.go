@@ -21,6 +21,7 @@ import (
 type setting struct {
 	settings.Setting
 	Topic, Value string
+	topicID      [16]byte
 	Source       kmsg.ConfigSource
 	Inherited    string // the value that applies if the topic has none
 }
@@ -50,7 +51,8 @@ func (s setting) Choices() []string {
 // askSettings returns the settings of the topic in the address: first its own, then the others, each by name.
 func askSettings(ctx context.Context, r *frame.Request) (own []setting, err error) {
 	topic := r.Name("topic")
-	if _, err := partitionCount(ctx, r, topic); err != nil {
+	described, _, err := lookUp(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -65,7 +67,7 @@ func askSettings(ctx context.Context, r *frame.Request) (own []setting, err erro
 	var others []setting
 	for _, c := range resp.Resources[0].Configs {
 		def, _ := settings.Topic(c.Name) // this node has answered, so it knows the setting
-		s := setting{Setting: def, Topic: topic, Value: *cmp.Or(c.Value, new("")), Source: c.Source, Inherited: inherited(def, c.ConfigSynonyms)}
+		s := setting{Setting: def, Topic: topic, topicID: described.TopicID, Value: *cmp.Or(c.Value, new("")), Source: c.Source, Inherited: inherited(def, c.ConfigSynonyms)}
 		if s.Own() {
 			own = append(own, s)
 		} else if !def.Fixed() {
@@ -118,55 +120,83 @@ func settingPage(s setting, typed string, problem error) frame.Page {
 	return page
 }
 
-func showSetting(ctx context.Context, r *frame.Request) error {
-	if r.ReadOnly() {
-		return frame.ErrReadOnly
+// facts returns what the form and the confirmation say about the setting.
+func (s setting) facts() []frame.Fact {
+	return []frame.Fact{
+		frame.TopicFact(s.Topic, s.topicID),
+		{Name: "value", Value: []any{s.Value, s.Own()}, Otherwise: fmt.Sprintf("%s has become %s", s.Name, s.shown(s.Value))},
+		{Name: "inherited", Value: s.Inherited, Otherwise: fmt.Sprintf("the default of %s has become %s", s.Name, s.shown(s.Inherited))},
 	}
-	s, err := askSetting(ctx, r)
-	if err != nil {
-		return err
-	}
-	return r.Render(settingPage(s, s.Value, nil))
 }
 
+// changeSetting shows its form, and takes it.
 func changeSetting(ctx context.Context, r *frame.Request) error {
+	if err := r.Require(acl.AlterConfigs, resource(r.Name("topic"))); err != nil {
+		return err
+	}
 	s, err := askSetting(ctx, r)
 	if err != nil {
 		return err
 	}
-	back := frame.Path("topics", s.Topic, "settings")
-	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: s.Name, Op: kmsg.IncrementalAlterConfigOpDelete}
-	value := s.Inherited
-	if r.Value("unset") == "" {
-		if value, err = plainValue(s.Name, r.Value("value")); err != nil {
-			return r.Render(settingPage(s, r.Value("value"), err))
-		}
-		if value, err = s.Check(value); err != nil {
-			return r.Render(settingPage(s, r.Value("value"), invalid("%s cannot be %q: %w", s.Name, r.Value("value"), err)))
-		}
-		change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
+	refuse := func(problem error) error { return r.Render(settingPage(s, r.Value("value"), problem)) }
+	if err := r.About(s.facts()...); err != nil {
+		return refuse(err)
 	}
+	if !r.Submitted() {
+		return r.Render(settingPage(s, s.Value, nil))
+	}
+	change, value, err := s.change(r)
+	if err != nil {
+		return refuse(err)
+	}
+	back := frame.Path("topics", s.Topic, "settings")
 	if loss := s.loss(value); loss != "" {
 		c := frame.Confirmation{
-			Title: "Change " + s.Name + "?", Button: "Change the setting", Cancel: back, Items: []string{loss},
+			Title: "Change " + s.Name + "?", Button: "Change the setting", Cancel: back, Items: []string{loss}, About: s.facts(),
 			Text: fmt.Sprintf("Changing it from %s to %s lets the brokers permanently delete from topic %s:", s.shown(s.Value), s.shown(value), s.Topic),
 		}
 		if !r.Confirmed(c) {
+			if err := s.alter(ctx, r, change, onlyValidate); err != nil {
+				return refuse(err)
+			}
 			return r.Confirm(c)
 		}
 	}
+	if err := s.alter(ctx, r, change, !onlyValidate); err != nil {
+		return refuse(err)
+	}
+	return r.Done(back, fmt.Sprintf("Changed %s of topic %s from %s to %s.", s.Name, s.Topic, s.shown(s.Value), s.shown(value)))
+}
+
+// change reads the submitted form. value is the one that the topic will have.
+func (s setting) change(r *frame.Request) (_ kmsg.IncrementalAlterConfigsRequestResourceConfig, value string, err error) {
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: s.Name, Op: kmsg.IncrementalAlterConfigOpDelete}
+	if r.Value("unset") != "" {
+		return change, s.Inherited, nil
+	}
+	if value, err = frame.PlainSetting(s.Name, r.Value("value")); err != nil {
+		return change, "", err
+	}
+	if value, err = s.Check(value); err != nil {
+		return change, "", invalid("%s cannot be %q: %w", s.Name, r.Value("value"), err)
+	}
+	change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, new(value)
+	return change, value, nil
+}
+
+const onlyValidate = true
+
+func (s setting) alter(ctx context.Context, r *frame.Request, change kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = validateOnly
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s.Topic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
 	}}
 	resp, err := req.RequestWith(ctx, r.Local())
-	if err == nil {
-		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
-	}
 	if err != nil {
-		return r.Render(settingPage(s, r.Value("value"), err))
+		return err
 	}
-	return r.Done(back, fmt.Sprintf("Changed %s of topic %s from %s to %s.", s.Name, s.Topic, s.shown(s.Value), s.shown(value)))
+	return failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
 // shown formats a value for a sentence.

@@ -22,13 +22,13 @@ func Section(past *history.History) frame.Section {
 		Name: "topics", Files: files, Nav: []frame.Link{{Text: "Topics", URL: "topics"}},
 		Routes: []frame.Route{
 			{Path: "/topics", Handle: p.list},
-			{Path: "/new-topic", Handle: showCreate}, // /topics/new is the topic of that name
+			{Path: "/new-topic", Handle: create}, // /topics/new is the topic of that name
 			{Path: "/new-topic", Kind: frame.Change, Handle: create},
 			{Path: "/topics/{topic}", Handle: p.describe},
 			{Path: "/topics/{topic}/settings", Handle: listSettings},
-			{Path: "/topics/{topic}/settings/{setting}", Handle: showSetting},
+			{Path: "/topics/{topic}/settings/{setting}", Handle: changeSetting},
 			{Path: "/topics/{topic}/settings/{setting}", Kind: frame.Change, Handle: changeSetting},
-			{Path: "/topics/{topic}/partitions", Handle: showGrow},
+			{Path: "/topics/{topic}/partitions", Handle: grow},
 			{Path: "/topics/{topic}/partitions", Kind: frame.Change, Handle: grow},
 			{Path: "/topics/{topic}/empty", Handle: empty},
 			{Path: "/topics/{topic}/empty", Kind: frame.Change, Handle: empty},

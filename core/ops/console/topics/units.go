@@ -9,15 +9,6 @@ import (
 
 func ending(key string) string { return key[max(0, strings.LastIndex(key, ".")):] }
 
-// plainValue converts a value such as "7 days" or "1.5 GiB" into the number that a setting takes.
-func plainValue(key, value string) (string, error) {
-	plain, err := parse.Setting(key, value)
-	if err != nil {
-		return "", invalid("%s: %w", key, err)
-	}
-	return plain, nil
-}
-
 // checkRetention refuses a number such as 7 or 86400 in the field "Retention", whose label names no unit. Whole minutes,
 // and anything from a day on, are clearly milliseconds.
 func checkRetention(text string) error {

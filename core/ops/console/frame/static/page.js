@@ -20,11 +20,34 @@ export function enhance(root = document) {
   drawCharts(root);
 }
 
-// The notice of a change is shown once, so its parameter does not belong in an address that is shared.
-const address = new URL(location.href);
-if (address.searchParams.has("done")) {
-  address.searchParams.delete("done");
-  history.replaceState(null, "", address);
+// An address that is shared must mean the same later. The node has replaced times such as -2h, and a notice is shown once.
+const address = new URL(document.body.dataset.address ?? location.href, document.baseURI);
+address.hash = location.hash;
+address.searchParams.delete("done");
+if (document.body.dataset.address || location.search.includes("done=")) history.replaceState(history.state, "", address);
+
+// Only the node reads times. It needs the zone in which the person reads them.
+document.addEventListener("formdata", (event) => {
+  if (!(event instanceof FormDataEvent) || !(event.target instanceof HTMLFormElement)) return;
+  const fields = [...event.target.querySelectorAll("input")];
+  if (fields.some((field) => "time" in field.dataset && field.value)) event.formData.set("zone", zone());
+});
+
+/** Returns the name of the browser's zone, or its present offset if it has none. */
+function zone() {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+  if (timeZone && timeZone !== "Etc/Unknown") return timeZone;
+  const east = -new Date().getTimezoneOffset();
+  return (east < 0 ? "-" : "+") + new Date(Math.abs(east) * 60_000).toISOString().slice(11, 16);
+}
+
+// Pages keep what Back needs in the tab's storage. It must not outlast the login.
+if (document.body.classList.contains("outside")) {
+  try {
+    sessionStorage.clear();
+  } catch {
+    // The browser allows no storage, so it holds nothing.
+  }
 }
 
 document.addEventListener("keydown", (event) => {

@@ -8,11 +8,22 @@ for (const form of document.querySelectorAll("form")) {
   });
 }
 
-// Typing into a null key or value makes it text.
+// Typing into a null key or value makes it text, and erasing that text makes it null again. A key becomes null whenever
+// it is erased. A format that was chosen by hand stays.
 document.addEventListener("input", ({ target }) => {
-  if (!(target instanceof Element) || !target.matches("[data-text]")) return;
-  const format = target.closest("[data-content]")?.querySelector("select");
-  if (format?.value === "null") format.value = "text";
+  const content = target instanceof Element && target.closest("[data-content]");
+  const format = content instanceof HTMLElement && content.querySelector("select");
+  if (!(content instanceof HTMLElement) || !format) return;
+  if (target === format) {
+    delete content.dataset.nullIfErased;
+  } else if ((target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) && "text" in target.dataset) {
+    if (target.value !== "" && format.value === "null") {
+      format.value = "text";
+      content.dataset.nullIfErased = "";
+    } else if (target.value === "" && "nullIfErased" in content.dataset) {
+      format.value = "null";
+    }
+  }
 });
 
 const addHeader = document.getElementById("add-header");

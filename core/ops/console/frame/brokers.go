@@ -1,0 +1,52 @@
+package frame
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/health"
+)
+
+// Health returns the part that applies the rules of 'quorate cluster health'. into stays empty if that fails.
+func (r *Request) Health(into *health.Report) Part {
+	return Part{What: "Health", Ask: func(ctx context.Context) (err error) {
+		*into, err = health.Check(ctx, r.Kafka, server.DelegatedEndpoint)
+		return err
+	}}
+}
+
+// BrokerState is a broker's state in a word or two, with the class of its badge.
+type BrokerState struct {
+	Tone, Text string
+	// Silent is set unless the broker is known to run. What the metadata says about its replicas may then be old.
+	Silent bool
+}
+
+// StateOf returns a broker's state for every page. The metadata alone cannot tell: a fenced broker may run, and without
+// a majority a dead one is never fenced.
+func (r *Request) StateOf(b view.Broker, report health.Report) BrokerState {
+	words := map[causes.Kind]string{
+		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
+		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store fails",
+	}
+	unanswered := slices.Contains(report.Unanswered, b.ID)
+	for _, c := range report.Causes {
+		if c.Node == b.ID && words[c.Kind] != "" {
+			return BrokerState{"bad", words[c.Kind], unanswered || c.Kind == causes.Down}
+		}
+	}
+	switch {
+	case b.Fenced && slices.Contains(report.Running, b.ID):
+		return BrokerState{"warn", "fenced", false}
+	case b.Fenced:
+		return BrokerState{"bad", "down", true}
+	case unanswered:
+		return BrokerState{"bad", "no answer", true}
+	case len(report.Findings) == 0 && b.ID != r.Node():
+		return BrokerState{"warn", "not known", true}
+	}
+	return BrokerState{"ok", "up", false}
+}

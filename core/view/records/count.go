@@ -1,0 +1,92 @@
+package records
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/lag"
+)
+
+// The limits of Count, for which a person waits.
+const (
+	countedOffsets    = 100_000
+	countedPartitions = 200
+	countedBytes      = 32 << 20
+	countTime         = 5 * time.Second
+)
+
+// Tally is a number of records.
+type Tally struct {
+	Records int64
+	AtMost  bool // Records is an upper bound
+}
+
+// Words returns a phrase such as "up to 1200 records". format writes the number with its noun.
+func (t Tally) Words(format func(n int64, noun string) string) string {
+	if t.AtMost && t.Records > 0 {
+		return "up to " + format(t.Records, "record")
+	}
+	return format(t.Records, "record")
+}
+
+// Count counts the records at some offsets, whose runs must ascend in each partition. It has to read them, because an
+// offset may hold a transaction's marker, or nothing after compaction. If they are too many or cannot be read, the
+// number of offsets is the upper bound. Aborted and pending records also make it one, since only some consumers get them.
+func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[view.PartitionID][]lag.Run) Tally {
+	byTopic := map[string]map[int32][]lag.Run{}
+	var offsets int64
+	partitions := 0
+	for id, runs := range at {
+		if len(runs) == 0 {
+			continue
+		}
+		if byTopic[id.Topic] == nil {
+			byTopic[id.Topic] = map[int32][]lag.Run{}
+		}
+		byTopic[id.Topic][id.Partition] = runs
+		offsets += lag.Offsets(runs)
+		partitions++
+	}
+	bound := Tally{offsets, true}
+	if offsets > countedOffsets || partitions > countedPartitions {
+		return bound
+	}
+	ctx, cancel := context.WithTimeout(ctx, countTime)
+	defer cancel()
+	budget := NewBudget(Limits{Bytes: countedBytes, Time: countTime})
+	var total Tally
+	for topic, runs := range byTopic {
+		r, err := Open(ctx, client, decoder, budget, Scope{Topic: topic})
+		if err != nil || !r.count(ctx, runs, &total) {
+			return bound
+		}
+	}
+	return total
+}
+
+// count adds to total, and reports whether it could read all the offsets.
+func (r *Reader) count(ctx context.Context, at map[int32][]lag.Run, total *Tally) bool {
+	for id, runs := range at {
+		if int(id) >= len(r.Partitions) {
+			return false
+		}
+		p := &r.Partitions[id]
+		_, err := r.read(ctx, p, runs[0].First, runs[len(runs)-1].Last+1, func(rec *Record) bool {
+			for rec.Offset > runs[0].Last {
+				runs = runs[1:]
+			}
+			if rec.Offset >= runs[0].First && !rec.Kind.IsControl() {
+				total.Records++
+				total.AtMost = total.AtMost || rec.Kind == Aborted || rec.Kind == Pending
+			}
+			return true
+		})
+		if err != nil || p.Err != nil || len(r.skipped.notes) > 0 {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,118 @@
+// Package resets says what a planned reset of offsets means for its group, in the same words on the command line and
+// in the console. view.PlanReset makes the plan.
+package resets
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/core/view/records"
+)
+
+// Effect is what a reset changes for the group's consumers.
+type Effect struct {
+	Skipped, Repeated records.Tally
+	// Fresh counts the partitions in which the group has no offset yet. The tallies leave them out.
+	Fresh int64
+}
+
+// Count returns the effect of a plan in records, where its rows count offsets.
+func Count(ctx context.Context, client *kgo.Client, decoder *records.Decoder, plan []view.ResetOffset) (e Effect) {
+	skipped, repeated := map[view.PartitionID][]lag.Run{}, map[view.PartitionID][]lag.Run{}
+	for _, o := range plan {
+		skipped[o.ID()], repeated[o.ID()] = o.SkippedRuns, o.RepeatedRuns
+	}
+	e.Skipped = records.Count(ctx, client, decoder, skipped)
+	e.Repeated = records.Count(ctx, client, decoder, repeated)
+	for _, o := range plan {
+		if o.Previous < 0 {
+			e.Fresh++
+		}
+		if o.Estimated {
+			e.Skipped = records.Tally{Records: e.Skipped.Records + o.Skipped, AtMost: true}
+			e.Repeated = records.Tally{Records: e.Repeated.Records + o.Repeated, AtMost: true}
+		}
+	}
+	return e
+}
+
+// Words completes the sentence "The group will". plural writes a number with its noun.
+func (e Effect) Words(plural func(n int64, noun string) string) string {
+	var parts []string
+	if e.Skipped.Records > 0 {
+		parts = append(parts, "skip "+e.Skipped.Words(plural))
+	}
+	if e.Repeated.Records > 0 {
+		parts = append(parts, "read "+e.Repeated.Words(plural)+" again")
+	}
+	if e.Fresh > 0 {
+		parts = append(parts, "get its first offset in "+plural(e.Fresh, "partition"))
+	}
+	if parts == nil {
+		return "continue with the same records as before"
+	}
+	return strings.Join(parts, " and ")
+}
+
+// MirrorWarnings returns a warning for each mirror that would stop copying offsets of the group. A mirror never
+// replaces an offset that was committed here.
+func MirrorWarnings(ctx context.Context, client *kgo.Client, group string, plan []view.ResetOffset) (warnings []string, err error) {
+	names := map[string]bool{}
+	for _, o := range plan {
+		names[o.Topic] = true
+	}
+	layout, err := view.AskLayout(ctx, client, slices.Sorted(maps.Keys(names))...)
+	if err != nil {
+		return nil, err
+	}
+	bySource := mirroredTopics(layout)
+	if len(bySource) == 0 {
+		return nil, nil
+	}
+	// The call must go to one broker, and needs the permission to describe the cluster. Without an answer, each warning
+	// names its condition.
+	leader := layout.Topics[0].Partitions[0].Leader
+	known, _ := mirrors.Describe.Do(ctx, client.Broker(int(leader)), mirrors.Query{})
+	for _, source := range slices.Sorted(maps.Keys(bySource)) {
+		topics := strings.Join(bySource[source], ", ")
+		at := slices.IndexFunc(known, func(m mirrors.Status) bool { return m.Source == source })
+		switch {
+		case at < 0:
+			warnings = append(warnings, fmt.Sprintf("if mirror %s copies this group, its offsets in %s will no longer be copied %s", source, topics, afterReset))
+		case slices.ContainsFunc(known[at].Groups, func(g mirrors.Group) bool { return g.Name == group && g.State == mirrors.Moved }):
+			warnings = append(warnings, fmt.Sprintf("mirror %s already counts this group as moved; after the reset it copies none of these offsets in %s", source, topics))
+		case copies(known[at], group):
+			warnings = append(warnings, fmt.Sprintf("mirror %s copies this group; its offsets in %s will no longer be copied %s", source, topics, afterReset))
+		}
+	}
+	return warnings, nil
+}
+
+const afterReset = "after the reset, nor its settings, and it will count as moved; to keep it following, reset it at the source instead"
+
+func copies(m mirrors.Status, group string) bool {
+	patterns, err := mirrors.ParsePatterns(m.GroupPatterns)
+	return err != nil || patterns.Match(group)
+}
+
+// mirroredTopics returns the topics of a layout by their mirror.
+func mirroredTopics(layout view.Layout) map[string][]string {
+	bySource := map[string][]string{}
+	for _, t := range layout.Topics {
+		if source := layout.Replication.Topics[*t.Topic].Mirror; source != "" && source != restoreSource {
+			bySource[source] = append(bySource[source], *t.Topic)
+		}
+	}
+	return bySource
+}
+
+// restoreSource is metadata.RestoreSource, which views may not import. A restore from a backup copies no offsets later.
+const restoreSource = "(backup)"
