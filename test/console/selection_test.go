@@ -146,8 +146,8 @@ func TestAllFieldsApplyTogether(t *testing.T) {
 	b.Follow("Search")
 	b.Await("1 match. Finished")
 
-	b.Go("topics/sieve/search?where=third+%3D+1+and+thrid+%3D+1")
-	b.Await("No value in the range has the field thrid.")
+	b.Go("topics/sieve/search?where=third+%3D+1+and+fourth+%3D+1")
+	b.Await("No value in the range has the field fourth.")
 	b.Go("topics/sieve/search?where=third+%3D+7")
 	b.Await("none meets the condition")
 }

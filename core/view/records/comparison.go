@@ -37,7 +37,7 @@ func (c *comparison) with(operator, text string) *comparison {
 		next.number = number
 	}
 	// No record equals a time such as now, so that stays a word.
-	at, err := parse.Time(text, c.now.UTC()) //nolint:forbidigo // a date
+	at, err := parse.Time(text, c.now.UTC())
 	if err == nil && number == nil && (next.orders() || beginsWithYear([]byte(text))) {
 		next.time, next.local = &at, lacksZone([]byte(text))
 	}
