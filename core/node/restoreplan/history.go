@@ -87,6 +87,12 @@ func (h history) excludes(s Survey) bool {
 	return s.Incarnation != h.Log.Incarnation || slices.ContainsFunc(h.others, func(b branch) bool { return b.has(s.Node) })
 }
 
+// hasCandidate reports whether a node of this history may lead a partition.
+func (h history) hasCandidate(surveys []Survey, id partitionID) bool {
+	p := h.image.Partition(id.topic, id.partition)
+	return p != nil && slices.ContainsFunc(surveys, func(s Survey) bool { return slices.Contains(p.Candidates(), s.Node) && !h.excludes(s) })
+}
+
 // chooseHistory finds the metadata that a restore continues.
 func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	incarnations, err := byIncarnation(surveys)

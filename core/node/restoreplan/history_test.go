@@ -118,6 +118,27 @@ func TestOverwrittenRecordsProveAFork(t *testing.T) {
 	}
 }
 
+// Node 3 has continued a store alone in a leader epoch that the others had used too, and one side has deleted the epoch's first batch.
+func TestATrimHidesNoRepeatedEpoch(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	dumped, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	for want, lone := range map[string]nodeCopy{
+		"[1 2] unclean, 3 loses 3-13 whole":  logOf(3, 13, 2, 3),
+		"[1 2] unclean, 3 loses 3-9 whole":   logOf(3, 9, 2, 3),
+		"[1 2] unclean, 3 loses 13-18 whole": logOf(3, 18, 2, 13),
+	} {
+		surveys := []Survey{holding(t, 1, changed, 2, 50), holding(t, 2, changed, 2, 50), holding(t, 3, dumped, 3, 45)}
+		for i, c := range []nodeCopy{logOf(1, 9, 2, 7), logOf(2, 9, 2, 7), lone} {
+			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+		}
+		plan, err := NewPlan(Input{File: changed, Surveys: surveys})
+		must.NoError(t, err)
+		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 // Node 3 was killed before it had saved the last changes. It must not make a majority with node 2, which has another history.
 func TestALaggingCopySidesWithItsRecords(t *testing.T) {
 	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}

@@ -21,15 +21,20 @@ type nodeCopy struct {
 	logdir.Copy
 	incarnation string // of the node
 	excluded    bool   // the node has followed a history that is set aside
+	// onForkedStore reports that it has done so on a store that had gone back, which gives out leader epochs again, and that the
+	// kept history has a replica that may lead.
+	onForkedStore bool
 }
 
 func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 	copies := map[partitionID][]nodeCopy{}
 	for _, s := range surveys {
 		excluded := kept.excludes(s)
+		forked := excluded && s.Incarnation == kept.Log.Incarnation
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
-			copies[id] = append(copies[id], nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, excluded: excluded})
+			onForkedStore := forked && kept.hasCandidate(surveys, id)
+			copies[id] = append(copies[id], nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, excluded: excluded, onForkedStore: onForkedStore})
 		}
 	}
 	return copies
