@@ -329,6 +329,8 @@ func (h *chronicle) noteRestore(r *restoration, held holdings) {
 		guaranteed := f.kind == aRecord && len(heirs) == len(kept.voters) && !h.isExcused(f)
 		var owed bool
 		switch {
+		case r.file != nil && f.kind == aQuota: // a node's copy may lag behind its log
+			owed = bytes.Contains(snapshotOf(r.file), []byte(f.value)) && !kept.doubtful[f]
 		case r.history != nil:
 			owed = held.has(chosen, f) && !kept.doubtful[f]
 		case kept.doubtful[f]:

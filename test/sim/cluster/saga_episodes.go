@@ -220,6 +220,7 @@ func (n *narrator) leaveOffsetsOut(ctx context.Context) {
 	n.stop(ctx, survivor)
 	n.commitSoon(ctx, out)
 	n.stop(ctx, out)
+	n.setDatabaseDown(true) // it would give the survivor the group's last offset, but not the records before that
 	n.restore(ctx, survivor)
 	n.start(ctx, survivor)
 	n.requireReplicas(ctx, survivor[0], "1")
