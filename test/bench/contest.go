@@ -17,13 +17,14 @@ type contest struct {
 	rtt        time.Duration // between the nodes that open starts
 	warmup     []scenario    // what Kafka runs before it is measured; nil: the loads of hold, or else a mix
 	moreWarmup time.Duration // beyond kafkaWarmup
+	syncing    bool          // Kafka also takes turns in which it syncs
 	servers    []*server
 }
 
 // applications returns the part that runs loads on clusters of a size.
 func applications(nodes int, loads []scenario) func(context.Context, *runner) ([]row, error) {
 	return func(ctx context.Context, r *runner) ([]row, error) {
-		return (&contest{runner: r, nodes: nodes}).hold(ctx, loads...)
+		return (&contest{runner: r, nodes: nodes, syncing: true}).hold(ctx, loads...)
 	}
 }
 
@@ -47,7 +48,7 @@ func (c *contest) hold(ctx context.Context, loads ...scenario) (rows []row, err 
 			return rows, fmt.Errorf("%s: %w", l.name, err)
 		}
 		for _, r := range measured {
-			fmt.Fprintln(c.log, r.line(c.baselines))
+			fmt.Fprintln(c.log, r.line(c.columns()))
 		}
 		rows = append(rows, measured...)
 	}
@@ -111,7 +112,10 @@ func (c *contest) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.servers = append(c.servers, s)
+	if c.syncing {
+		c.servers = append(c.servers, syncingKafka(s))
+	}
+	c.servers = append(c.servers, s) // last, because measure warms up the last server
 	if len(c.warmup) == 0 {
 		c.warmup = []scenario{fullSpeed, atRate(5000, usualPartitions, target{}), atRate(1000, usualPartitions, target{})}
 	}
@@ -146,6 +150,9 @@ func (c *contest) run(ctx context.Context, l scenario) (map[string][]outcome, er
 		rounds *= 2
 	}
 	servers := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool {
+		if s.name == syncingKafkaName {
+			return !c.syncingLoads.MatchString(l.name)
+		}
 		return s.cluster != nil && s.cluster.Binary != c.binary && !c.baselineLoads.MatchString(l.name)
 	})
 	err := inTurns(ctx, rounds, servers, func(s *server) (err error) {

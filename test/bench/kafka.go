@@ -19,7 +19,18 @@ import (
 	"github.com/quorate/quorate/test/network"
 )
 
-const kafkaName = "Kafka"
+const (
+	kafkaName        = "Kafka"
+	syncingKafkaName = "Kafka that syncs"
+)
+
+// syncingKafka returns the same brokers, with topics that sync every write. That is the durability of Quorate's default.
+func syncingKafka(kafka *server) *server {
+	s := *kafka
+	s.name, s.stop = syncingKafkaName, func() {}
+	s.settings = map[string]*string{"flush.messages": new("1")}
+	return &s
+}
 
 // kafkaCluster is Apache Kafka's brokers, each with a controller.
 type kafkaCluster struct {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -40,19 +39,24 @@ const usualPartitions = 12
 
 var (
 	oneNodeLoads = []scenario{
-		plainBulk.scenario("full speed", target{atLeast: 1}, target{atMost: 0.8}, target{atMost: 1.2}),
-		bulkLoad{plainBulk.values, kgo.NoCompression(), 8}.scenario("eight readers", target{atLeast: 0.9}, target{atMost: 0.8}, target{}),
-		bulkLoad{randomValues(100), kgo.NoCompression(), 1}.scenario("100-byte records", target{atLeast: 0.9}, target{atMost: 1}, target{}),
-		compressed("lz4", kgo.Lz4Compression()),
-		compressed("zstd", kgo.ZstdCompression()),
-		compressed("gzip", kgo.GzipCompression()),
+		plainBulk.scenario("full speed", target{atLeast: 1.15}, target{atMost: 0.5}, target{atMost: 1.1}),
+		bulkLoad{readers: 8}.scenario("eight readers", target{atLeast: 0.9}, target{atMost: 0.8}, target{}),
+		bulkLoad{values: randomValues(100)}.scenario("100-byte records", target{atLeast: 0.9}, target{atMost: 0.85}, target{}),
+		compressed("lz4", kgo.Lz4Compression(), target{atMost: 1.3}),
+		compressed("zstd", kgo.ZstdCompression(), target{atMost: 1}),
+		compressed("gzip", kgo.GzipCompression(), target{atMost: 1}),
+		bulkLoad{keyed: true, partitions: 288, linger: time.Millisecond}.
+			scenario("keys over 288 partitions", target{atLeast: 1}, target{atMost: 0.75}, target{}),
+		bulkLoad{keyed: true, partitions: 48, producers: 50}.
+			scenario("50 producers, keys over 48 partitions", target{}, target{atMost: 0.55}, target{}),
+		catchingUp(900),
 		besideBulk,
 		atRate(5000, usualPartitions, target{}),
 		atRate(200, usualPartitions, target{}),
 		backlog(900, target{atLeast: 1}),
 	}
 	threeNodeLoads = []scenario{
-		plainBulk.scenario("full speed", target{atLeast: 1.2}, target{atMost: 0.5}, target{atMost: 1.2}),
+		plainBulk.scenario("full speed", target{atLeast: 1.2}, target{atMost: 0.4}, target{atMost: 1.1}),
 		besideBulk,
 		manyProducers(500, 5000),
 		atRate(5000, usualPartitions, target{}),
@@ -114,13 +118,7 @@ func backlog(megabytes int, t target) scenario {
 func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	producer, err := t.newProducer()
-	if err != nil {
-		return outcome{}, err
-	}
-	defer producer.Close()
-	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < records })
-	if err = errors.Join(err, t.awaitIdle(ctx)); err != nil {
+	if err := t.preload(ctx, records); err != nil {
 		return outcome{}, err
 	}
 	began := time.Now()
@@ -131,4 +129,20 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 	defer consumer.Close()
 	cpu, err := t.cpuOf(func() error { return workload.Drain(ctx, consumer, records, func(*kgo.Record) {}) })
 	return outcome{Records: records, Took: time.Since(began), cpu: cpu}, err
+}
+
+// preload writes records that no consumer reads yet, and waits until the server is idle.
+func (t topic) preload(ctx context.Context, records int) error {
+	if records == 0 {
+		return nil
+	}
+	producer, err := t.newProducer()
+	if err != nil {
+		return err
+	}
+	defer producer.Close()
+	if _, err := workload.Flood(ctx, producer, func(n int) bool { return n < records }); err != nil {
+		return err
+	}
+	return t.awaitIdle(ctx)
 }

@@ -62,7 +62,8 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	r, only := &runner{log: os.Stderr, loads: regexp.MustCompile(""), baselineLoads: regexp.MustCompile("")}, regexp.MustCompile("")
+	r := &runner{log: os.Stderr, loads: regexp.MustCompile(""), baselineLoads: regexp.MustCompile(""), syncingLoads: regexp.MustCompile("")}
+	only := regexp.MustCompile("")
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
 	flag.Func("baseline", "another build to run the loads on; may be repeated", func(path string) error {
 		path, err := executable(path)
@@ -76,6 +77,7 @@ func run() error {
 	flag.TextVar(only, "only", only, "run only the parts whose names match this pattern")
 	flag.TextVar(r.loads, "loads", r.loads, "run only the loads whose names match this pattern")
 	flag.TextVar(r.baselineLoads, "baseline-loads", r.baselineLoads, "run the baselines only on the loads whose names match this pattern")
+	flag.TextVar(r.syncingLoads, "syncing-loads", r.syncingLoads, "run a Kafka that syncs only on the loads whose names match this pattern")
 	flag.DurationVar(&turnTime, "turn", turnTime, "how long each turn of a load lasts")
 	flag.DurationVar(&r.kafkaWarmup, "warmup", time.Minute, "how long Kafka runs before it is measured")
 	flag.StringVar(&r.profiles, "profiles", "", "save CPU profiles of Quorate's first node in this directory")
@@ -112,7 +114,7 @@ func run() error {
 			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
 		}
 	}
-	return errors.Join(append(errs, printTable(os.Stdout, rows, r.baselines))...)
+	return errors.Join(append(errs, printTable(os.Stdout, rows, r.columns()))...)
 }
 
 // executable returns the absolute path of a program that exists.

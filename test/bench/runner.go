@@ -38,6 +38,7 @@ type runner struct {
 	log       io.Writer
 
 	baselineLoads *regexp.Regexp // those of loads that the baselines run too
+	syncingLoads  *regexp.Regexp // likewise for a Kafka that syncs
 	// kafkaWarmup is how long Kafka runs unmeasured. A JVM that is still compiling needs up to three times the CPU.
 	kafkaWarmup time.Duration
 
@@ -54,6 +55,14 @@ type runner struct {
 	noSite       error // why site is nil
 	faultTime    time.Duration
 	kafkaOutages string // the file that keeps Kafka's figures, or empty
+}
+
+// columns returns the servers that have a column of their own in the table.
+func (r *runner) columns() []string {
+	if r.kafka == "" {
+		return r.baselines
+	}
+	return append([]string{syncingKafkaName}, r.baselines...)
 }
 
 // server is a running cluster of Quorate or of Kafka.
