@@ -11,6 +11,7 @@ package hugepage
 import (
 	"math"
 	"math/bits"
+	"runtime"
 	"sync"
 	"unsafe"
 
@@ -134,8 +135,19 @@ func (p *Pool) trim(i int) {
 
 // Allocate returns size bytes that start at a huge page, or nil if the system refuses. They are never
 // freed, but occupy memory only once they are used.
-func Allocate(size int) []byte {
+func Allocate(size int) []byte { return align(reserve(size+pageSize), size) }
+
+// AllocateFor is like Allocate, but the bytes are freed once their owner is unreachable.
+func AllocateFor[T any](owner *T, size int) []byte {
 	memory := reserve(size + pageSize)
+	if memory != nil {
+		runtime.AddCleanup(owner, release, memory)
+	}
+	return align(memory, size)
+}
+
+// align returns the size bytes of memory that start at its first huge page, or nil without memory.
+func align(memory []byte, size int) []byte {
 	if memory == nil {
 		return nil
 	}

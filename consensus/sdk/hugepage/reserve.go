@@ -13,3 +13,5 @@ func reserve(size int) []byte {
 	}
 	return memory
 }
+
+func release(memory []byte) { _ = unix.Munmap(memory) } // fails only for memory that reserve has not returned

@@ -17,3 +17,6 @@ func reserve(size int) []byte {
 	}
 	return make([]byte, size)
 }
+
+// release leaves the memory to the garbage collector.
+func release([]byte) {}
