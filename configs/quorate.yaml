@@ -190,7 +190,7 @@ kafka:
   remote.log.delete.delay.ms: 3600000 # How long an object stays in the store after its records have been deleted.
   remote.log.reader.threads: 10 # Maximum number of concurrent downloads.
   remote.log.reader.cache.bytes: 134217728 # Memory for records that are read from the object store, for all consumers together.
-  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.
+  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to a sixteenth of them have a second descriptor.
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
   produce.check.records: true # Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.
@@ -217,10 +217,10 @@ kafka:
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
   disk.min.free.bytes: -1 # Free disk space below which the node refuses records; -1: a tenth of the space that its partitions have or could get, from 64 MiB to 2 GiB; 0: none, and a full disk stops the node.
   disk.max.bytes: 0 # Size that the data directory must stay within, for a volume whose file system does not show its limit; the node treats it like the size of its disk. 0: none.
-  log.page.cache.management.enable: true # Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.
+  log.page.cache.management.enable: true # Whether partitions are written back in small steps, and kept out of the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.
   log.scrub.interval.ms: 86400000 # Time from the start of one pass of the scrubber, which reads all records from the disk, to the next; 0: no scrubber.
   log.scrub.bytes.per.second: 8388608 # Maximum number of bytes that the scrubber reads per second; 0: no limit.
-  log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.
+  log.burst.cache.bytes: 268435456 # Size of the pool for bursts; at most a quarter of the memory limit is used. While the node writes more than this in five seconds, busy partitions bypass the page cache, and their newest records are sent from the pool. A partition keeps using the page cache if its consumers are absent or further behind. 0 disables this.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
   offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: it grows with the cluster, up to 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.

@@ -179,7 +179,7 @@ var Brokers = slices.Concat([]Setting{
 	},
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
-		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.",
+		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to a sixteenth of them have a second descriptor.",
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, wide: true, Default: "86400000", valid: atLeast(1), Dynamic: true,
@@ -295,7 +295,7 @@ var Brokers = slices.Concat([]Setting{
 	},
 	{
 		Name: "log.page.cache.management.enable", Type: Boolean, Default: "true",
-		Doc: "Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.",
+		Doc: "Whether partitions are written back in small steps, and kept out of the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.",
 	},
 	{
 		Name: "log.scrub.interval.ms", Type: Long, Default: "86400000", valid: atLeast(0), Dynamic: true,
@@ -307,7 +307,7 @@ var Brokers = slices.Concat([]Setting{
 	},
 	{
 		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
-		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.",
+		Doc: "Size of the pool for bursts; at most a quarter of the memory limit is used. While the node writes more than this in five seconds, busy partitions bypass the page cache, and their newest records are sent from the pool. A partition keeps using the page cache if its consumers are absent or further behind. 0 disables this.",
 	},
 
 	{

@@ -60,7 +60,7 @@ func aborted(header record.Batch, transactions []log.AbortedTransaction) bool {
 	})
 }
 
-// excerpt is a part of a span, which the server sends straight from the file. It owns the span.
+// excerpt is a part of a span, which the server sends straight from the log. It owns the span.
 type excerpt struct {
 	span     *log.Span
 	at, size int
@@ -70,6 +70,10 @@ func (e *excerpt) Size() int { return e.size }
 
 func (e *excerpt) ReadAt(p []byte, at int64) (int, error) {
 	return io.NewSectionReader(e.span, int64(e.at), int64(e.size)).ReadAt(p, at)
+}
+
+func (e *excerpt) Lend(from, to int64, use func(pieces [][]byte)) bool {
+	return e.span.Lend(int64(e.at)+from, int64(e.at)+min(to, int64(e.size)), use)
 }
 
 func (e *excerpt) File() (file syscall.Conn, at int64, ok bool) {

@@ -98,18 +98,23 @@ func (s *sender) bytes(p []byte) error {
 	return nil
 }
 
-// records lets the kernel send records, or reads them into the buffer. A read error ends the
-// connection, because the response length is already fixed.
+// records sends records from the log's memory, lets the kernel send them, or reads them into the buffer. A read error
+// ends the connection, because the response length is already fixed.
 func (s *sender) records(r protocol.Records) error {
-	if socket, file, at, ok := s.conn.sendable(r); ok {
+	at, err := s.fromMemory(r)
+	size := r.Size()
+	if err != nil || at == size {
+		return err
+	}
+	if socket, file, start, ok := s.conn.sendable(r); ok {
 		if err := s.flush(); err != nil {
 			return err
 		}
-		n, err := s.conn.sendFile(socket, file, at, r.Size())
+		n, err := s.conn.sendFile(socket, file, start+int64(at), size-at)
 		s.sent += n
 		return err
 	}
-	for at, size := 0, r.Size(); at < size; {
+	for at < size {
 		room, err := s.room()
 		if err != nil {
 			return err

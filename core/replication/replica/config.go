@@ -38,7 +38,7 @@ type Config struct {
 	// Commit configures the commit log that makes appends durable. Its Dir defaults to "wal" under DataDir.
 	Commit wal.CommitConfig
 
-	// PageCache configures write-back and eviction.
+	// PageCache configures write-back and bursts.
 	PageCache pagecache.Config
 
 	// Tiering configures the use of the object store.

@@ -32,11 +32,13 @@ type partitionLogs struct {
 
 func newPartitionLogs(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *partitionLogs {
 	cfg := &b.cfg
+	pages := cfg.PageCache
+	pages.BurstBytes = min(pages.BurstBytes, maxBurstBytes())
 	pl := &partitionLogs{
 		localBroker: b,
 		partitions:  partitions,
-		files:       filecache.New(cfg.maxOpenFiles()),
-		pages:       pagecache.New(cfg.PageCache, cfg.fs(), pagecache.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, b.log),
+		files:       filecache.NewWithPool(cfg.maxOpenFiles(), pages.BurstBytes),
+		pages:       pagecache.New(pages, cfg.fs(), pagecache.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, b.log),
 	}
 	pl.housekeeper = housekeeping.New(housekeeping.Config{
 		FS: cfg.fs(), DataDir: cfg.DataDir, Files: pl.files, Logs: partitions.allChores, Pressing: b.space.pressing,

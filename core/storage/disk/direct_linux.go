@@ -14,10 +14,6 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// directAlign is the alignment required for the position of a direct write and for the address and size
-// of each of its pieces. Go aligns allocations above 32 KiB at least this well.
-const directAlign = 4 << 10
-
 // directFile has a second descriptor for aligned writes. The kernel keeps the two coherent.
 type directFile struct {
 	osFile
@@ -48,11 +44,11 @@ func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 }
 
 func aligned(pieces [][]byte, off int64) bool {
-	return off%directAlign == 0 && !slices.ContainsFunc(pieces, unaligned)
+	return off%BlockSize == 0 && !slices.ContainsFunc(pieces, unaligned)
 }
 
 func unaligned(p []byte) bool {
-	return (uintptr(unsafe.Pointer(unsafe.SliceData(p)))|uintptr(len(p)))%directAlign != 0
+	return (uintptr(unsafe.Pointer(unsafe.SliceData(p)))|uintptr(len(p)))%BlockSize != 0
 }
 
 func (f *directFile) Close() error { return errors.Join(f.direct.Close(), f.osFile.Close()) }

@@ -24,7 +24,7 @@ func TestOnlyAlignedWritesToDirectFilesBypassTheCache(t *testing.T) {
 	for _, tt := range []struct {
 		at, size int64
 		direct   bool
-	}{{directAlign, directAlign, true}, {1, directAlign, false}, {directAlign, 1, false}} {
+	}{{BlockSize, BlockSize, true}, {1, BlockSize, false}, {BlockSize, 1, false}} {
 		if _, err := d.WritevAt([][]byte{make([]byte, tt.size)}, tt.at); (err != nil) != tt.direct {
 			t.Errorf("%+v: got %v", tt, err)
 		}

@@ -36,8 +36,8 @@ func TestDirectWriterReachesTheOpenFile(t *testing.T) {
 		from, to int64
 		aligned  bool
 	}{{0, 100, false}, {100, size, false}, {size, 2 * size, true}, {2 * size, 3 * size, true}} {
-		if bypassed, err := direct.WritevAt(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || bypassed != (w.aligned && supported) {
-			t.Errorf("%+v: bypassed the page cache: %v, %v", w, bypassed, err)
+		if _, err := direct.WritevAt(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || direct.Open(f) != supported {
+			t.Errorf("%+v: error %v; direct writes are supported: %v", w, err, supported)
 		}
 		if w.aligned && supported && isCached(t, name+".deleted", w.from) {
 			t.Errorf("%+v is in the page cache", w)

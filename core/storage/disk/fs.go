@@ -9,6 +9,10 @@ import (
 // Writes still need Sync.
 const Direct = 1 << 30 // clear of the flags of package os
 
+// BlockSize is the alignment required for the position of a direct write, and for the address and size of each of its
+// pieces. Go aligns allocations above 32 KiB at least this well.
+const BlockSize = 4 << 10
+
 // FS is a file system. Names are paths, and errors about missing files match fs.ErrNotExist.
 type FS interface {
 	// OpenFile opens a file with Direct and the flags of package os: O_RDWR, O_CREATE, O_EXCL.

@@ -14,10 +14,18 @@ func uncached(f osFile) File { return f }
 // A DirectWriter writes through the page cache on this system.
 type DirectWriter struct{}
 
+// Open reports whether writes to f will bypass the page cache. A file that is not the operating system's has none.
+func (*DirectWriter) Open(f File) bool {
+	_, isOS := f.(osFile)
+	return !isOS
+}
+
+// Refused reports false, because no direct write is ever tried.
+func (*DirectWriter) Refused() bool { return false }
+
 // WritevAt is f.WritevAt.
-func (*DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
-	_, err = f.WritevAt(pieces, off)
-	return false, err
+func (*DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (int64, error) {
+	return f.WritevAt(pieces, off)
 }
 
 // Close does nothing.

@@ -20,9 +20,9 @@ func TestFallbacksSucceed(t *testing.T) {
 	}
 	var direct disk.DirectWriter
 	defer direct.Close()
-	bypassed, err := direct.WritevAt(f, [][]byte{[]byte("kept")}, 0)
-	if bypassed {
-		t.Error("a write claims to have bypassed the page cache")
+	_, err = direct.WritevAt(f, [][]byte{[]byte("kept")}, 0)
+	if direct.Open(f) {
+		t.Error("the writer claims to bypass the page cache")
 	}
 	if err := errors.Join(err, f.StartWrite(0, 4), fsys.Evict(name, 0, 4), f.Forget(0, 0), f.Sync(), f.Close()); err != nil {
 		t.Fatal(err)

@@ -36,8 +36,8 @@ func (f osFile) setFlags(flags int) error {
 func (f *uncachedFile) ReadAt(p []byte, at int64) (n int, err error) {
 	for n < len(p) {
 		from := at + int64(n)
-		skip, got := int(from%directAlign), 0
-		blocks := f.buffer[:min(len(f.buffer), (skip+len(p)-n+directAlign-1)&^(directAlign-1))]
+		skip, got := int(from%BlockSize), 0
+		blocks := f.buffer[:min(len(f.buffer), (skip+len(p)-n+BlockSize-1)&^(BlockSize-1))]
 		err := f.control("read", func(fd int) (err error) {
 			got, err = unix.Pread(fd, blocks, from-int64(skip))
 			return err

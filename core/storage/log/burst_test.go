@@ -81,13 +81,13 @@ func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	onBurst(t, 2, func(_ *testing.T, b *burst) {
 		b.growTo(0, 2)
 		b.growTo(0, 4, 0, 1)
-		b.growTo(1, 3, 0)
+		b.growTo(1, 4, 0, 1)
 		b.growTo(0, 4, 2, 3)
 	})
 }
 
 func TestBurstWithoutReadersIsEvictedOnlyFromAFollower(t *testing.T) {
-	onBurst(t, 32, func(t *testing.T, b *burst) { // two units for followers
+	onBurst(t, 2, func(t *testing.T, b *burst) {
 		follower, leader := b.logs[0], b.logs[1]
 		grow(t, leader, 3*writeBackBytes)
 		b.expectEvicted(1)
@@ -103,7 +103,6 @@ func TestBurstWithoutReadersIsEvictedOnlyFromAFollower(t *testing.T) {
 			}
 		}
 		b.expectEvicted(0, 0)
-		b.growTo(0, 8)
 	})
 }
 
@@ -143,7 +142,7 @@ func TestLaggingReaderKeepsItsLogCached(t *testing.T) {
 				t.Error(err)
 			}
 			b.growTo(0, 6)
-			b.growTo(1, 3, 0)
+			b.growTo(1, 4, 0, 1)
 			<-time.After(time.Minute)
 			b.growTo(0, 9, 6)
 		})

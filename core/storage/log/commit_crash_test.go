@@ -63,14 +63,25 @@ func TestBusyCommitCrash(t *testing.T) {
 //
 //test:gate -crash.points=1200
 //test:stress -crash.points=10000 -crash.seed=${SEED}
-func TestInPlaceCrash(t *testing.T) {
+func TestInPlaceCrash(t *testing.T) { crashInPlace(t, false) }
+
+// TestPoolCrash is TestInPlaceCrash during a burst, whose syncs leave a segment's last block in memory.
+//
+//test:gate -crash.points=1200
+//test:stress -crash.points=10000 -crash.seed=${SEED}
+func TestPoolCrash(t *testing.T) { crashInPlace(t, true) }
+
+func crashInPlace(t *testing.T, burst bool) {
 	slow.Test(t)
-	cuts := uint64(0)
+	cuts, pooled := uint64(0), 0
 	for seed := *crashSeed; cuts < *crashPoints; seed++ {
 		w := newCrashWorld(t, seed)
-		w.inPlace, w.busy = true, seed%2 == 1
+		w.inPlace, w.burst, w.busy = true, burst, seed%2 == 1
 		for _, m := range w.logs {
 			m.padding, m.cfg.SegmentBytes = 2*waltest.Block, 8*waltest.Block
+			if burst && seed%16 < 2 { // slow, but these segments span several buffers
+				m.padding, m.cfg.SegmentBytes = filecache.MaxTail/4, 3*filecache.MaxTail
+			}
 		}
 		w.logs[0].cfg.Sync, w.logs[1].cfg.Sync = SyncAlways, SyncAlways
 		again := fmt.Sprintf("seed %d reproduces the operations, and the scheduling too if it is even", seed)
@@ -79,6 +90,10 @@ func TestInPlaceCrash(t *testing.T) {
 			w.halt()
 		})
 		cuts += w.cuts
+		pooled += w.pooled
+	}
+	if burst && pooled == 0 {
+		t.Error("the pool was never in use")
 	}
 }
 
@@ -94,6 +109,8 @@ type crashWorld struct {
 	busy bool // the committer runs in the background
 
 	inPlace bool // large appends are written once, and power cuts tear blocks
+	burst   bool // most appends go through the pool
+	pooled  int  // steps that found the last append in the pool
 }
 
 func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
@@ -208,7 +225,7 @@ func (w *crashWorld) open() bool {
 		return w.survived(err)
 	}
 	w.c = c
-	files := filecache.New(1 + w.rnd.IntN(20))
+	files := filecache.NewWithPool(1+w.rnd.IntN(20), testPoolBytes)
 	for i, m := range w.logs {
 		m.options = []Option{WithCommitter(c, int32(i)), WithFiles(files)}
 		m.open()
@@ -237,6 +254,12 @@ func (w *crashWorld) step() bool {
 		return false
 	}
 	m := w.logs[w.rnd.IntN(len(w.logs))]
+	if w.burst && lastBatchInPool(m.log) {
+		w.pooled++
+	}
+	if w.burst && !w.do(func() error { return setRoute(m.log, filecache.Route(min(w.rnd.IntN(20), 2))) }) {
+		return false
+	}
 	switch n := w.rnd.IntN(100); {
 	case n < 85:
 		return m.step()

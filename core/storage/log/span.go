@@ -51,6 +51,12 @@ func (s *Span) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
+// Lend calls use with the first bytes between two positions of the span, as far as they are in the pool. It returns false
+// if the very first is not. use must neither block nor keep the pieces.
+func (s *Span) Lend(from, to int64, use func(pieces [][]byte)) bool {
+	return s != nil && s.file.Lend(s.at+from, s.at+min(to, s.size), use)
+}
+
 // File returns the open file and the span's position in it, for sendfile. ok is false if it is not an
 // operating system file.
 func (s *Span) File() (file syscall.Conn, at int64, ok bool) {

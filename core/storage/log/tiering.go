@@ -171,6 +171,7 @@ func SpanOf(batches []byte, end int64, release func()) *Span {
 // spanFile holds the bytes of a Span.
 type spanFile interface {
 	io.ReaderAt
+	Lend(from, to int64, use func(pieces [][]byte)) bool
 	Conn(upTo int64) (syscall.Conn, bool)
 	Release() error
 }
@@ -179,6 +180,8 @@ type memoryFile struct {
 	bytes.Reader
 	release func()
 }
+
+func (*memoryFile) Lend(int64, int64, func([][]byte)) bool { return false }
 
 func (*memoryFile) Conn(int64) (syscall.Conn, bool) { return nil, false }
 

@@ -8,13 +8,20 @@ import (
 )
 
 // intact reports whether the batches that a search for q has found by their headers are beyond doubt. It reads those
-// that no shared check covers.
+// that no shared check covers. Batches in the pool have not been on the disk since their CRC was checked, so it reads only
+// their headers.
 func (r *reader) intact(found *fileRange, q request) bool {
-	checks := r.checksFor(found)
+	r.pub.pages.Sending(q.from, found.end)
+	inPool := found.segment.file.InPool(found.at, found.at+found.size)
+	var checks *sharedChecks
+	if !inPool {
+		checks = r.checksFor(found)
+	}
 	if checks != nil {
 		defer checks.begin(segmentPosition{found.segment, found.at})()
 	}
 	w := r.pub.walk(found.segment, found.bound)
+	w.sc.Trusted = inPool
 	defer w.release()
 	end, evicted := found.at+found.size, r.pub.pages.Evictions()
 	w.sc.Pos, w.sc.Limit, w.adrift = found.at, min(w.sc.Limit, end+record.HeaderSize), true

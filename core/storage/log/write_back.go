@@ -8,19 +8,16 @@ import (
 // cached implements [pagecache.Log], so that Log does not export WriteBack.
 type cached struct{ *Log }
 
-func (c cached) WriteBack(bypass bool) (pagecache.Extent, error) {
+func (c cached) WriteBack(route filecache.Route) (pagecache.Extent, error) {
 	s := c.pub.view.Load().active()
 	from, to := s.writtenBack, s.wholeUnits()
-	// The other sync modes rely on the page cache to survive the death of this process.
-	mode := c.journal.syncMode()
-	direct, err := s.file.WriteBacklog(bypass && (mode == SyncAlways || mode == SyncElsewhere))
-	if to = max(to, direct.Position+direct.Bytes); err != nil || to <= from {
+	direct, err := s.file.WriteBack(route) // appends that writer.store writes immediately ignore the route
+	if err != nil || to <= from {
 		return pagecache.Extent{}, err
 	}
 	s.writtenBack = to
-	e := pagecache.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load()}
-	if direct == (filecache.Range{Position: e.Position, Bytes: e.Bytes}) {
-		e.Uncached = true
+	e := pagecache.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load(), Uncached: direct}
+	if direct {
 		return e, nil
 	}
 	e.File = s.name()

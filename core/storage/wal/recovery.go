@@ -233,8 +233,8 @@ func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
 	}
 	l.file, l.segment = f, base
 	// Writing into pages that an earlier process failed to sync is not enough; see datadir.Rewrite.
-	// Everything before the first frame is durable. So is everything up to the end of a range that was synced in
-	// place, which has no other copy and must not be written again.
+	// Everything before the first frame is durable. So are the whole blocks up to the end of a range that was synced in
+	// place, which have no other copy and must not be written again.
 	size, err := f.Size()
 	if err != nil {
 		return fmt.Errorf("redo: %w", err)

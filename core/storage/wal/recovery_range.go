@@ -10,14 +10,15 @@ import (
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
 
-// syncedEnds holds the position up to which InPlace frames prove each segment synced, by log and base offset.
+// syncedEnds holds the position up to which InPlace frames prove each segment synced, by log and base offset. A range's
+// last block counts only if it is whole.
 type syncedEnds map[ring.Owner]map[int64]int64
 
 func (s syncedEnds) note(f ring.Frame) {
 	if s[f.Owner] == nil {
 		s[f.Owner] = map[int64]int64{}
 	}
-	s[f.Owner][f.Base] = int64(f.Position) + f.RecordBytes()
+	s[f.Owner][f.Base] = (int64(f.Position) + f.RecordBytes()) &^ (disk.BlockSize - 1)
 }
 
 // restoreRange writes what a frame has of its range. Afterwards each batch is either as it was acknowledged or fails

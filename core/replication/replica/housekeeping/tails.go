@@ -10,6 +10,7 @@ import (
 
 const (
 	// tailInterval is how long records may be in the commit log and in memory, but not in their segment.
+	// In a burst, a partition that keeps growing is written by size instead.
 	tailInterval = time.Second
 	// tailHeadroom is the free disk space below which appends are not buffered. Buffered records have no
 	// space in their segments yet, so a node that filled its disk could not replay them and start again.

@@ -28,15 +28,19 @@ type Cache struct {
 	hand int        // position of the clock eviction algorithm
 
 	tails tailMemory
+	pool  pool
 
 	opens, evictions, syncs atomic.Int64
 }
 
 // New returns a cache that keeps up to limit files open, and at least one. Held files are never
-// closed, so the limit may be exceeded temporarily. Descriptors that are kept for direct writes add
-// at most a sixteenth.
-func New(limit int) *Cache {
-	return &Cache{limit: max(1, limit), tails: tailMemory{fewDescriptors: limit < 16*maxBacklogs}}
+// closed, so the limit may be exceeded temporarily. The cache has no pool, so all appends go through the page cache.
+func New(limit int) *Cache { return NewWithPool(limit, 0) }
+
+// NewWithPool is like New, with a pool of up to poolBytes for bursts. The descriptors that are kept for direct writes add at
+// most a sixteenth to the limit.
+func NewWithPool(limit int, poolBytes int64) *Cache {
+	return &Cache{limit: max(1, limit), pool: pool{size: int(poolBytes / MaxTail), descriptors: limit / 16}}
 }
 
 // Stats holds a cache's counters.
@@ -46,13 +50,15 @@ type Stats struct {
 	Opens     int64 // total number of opens
 	Evictions int64 // files closed to make room
 	Syncs     int64 // evicted files that had to be synced first
+	PoolBytes int64 // size of the pool's buffers that hold records
 }
 
 // Stats returns the current counters.
 func (c *Cache) Stats() Stats {
+	poolBytes := c.pool.bytes()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load()}
+	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load(), poolBytes}
 }
 
 // WriteThrough sets whether Append writes immediately. Files that already have a buffer keep using
@@ -60,25 +66,26 @@ func (c *Cache) Stats() Stats {
 func (c *Cache) WriteThrough(on bool) { c.tails.withheld.Store(on) }
 
 // Flush writes the buffered appends of all files, and frees their buffers.
-func (c *Cache) Flush() error { return c.flush(func(*tail) bool { return true }) }
+func (c *Cache) Flush() error { return c.flush((*Handle).unbuffer) }
 
 // FlushSlow is Flush for the files that are idle, or have not written what they had buffered at the previous
 // call. Busy files keep their buffers, which would have to grow again through small writes. Syncs still
-// free them, so that other files get a share of the budget.
-func (c *Cache) FlushSlow() error { return c.flush((*tail).slow) }
+// free them, so that other files get a share of the budget. A file in the pool counts as busy while it keeps growing.
+// FlushSlow also frees the memory of an idle pool.
+func (c *Cache) FlushSlow() error {
+	c.pool.trim()
+	return c.flush((*Handle).flushSlow)
+}
 
-func (c *Cache) flush(due func(*tail) bool) error {
-	if c.tails.used.Load() == 0 {
+func (c *Cache) flush(do func(*Handle) error) error {
+	if c.tails.used.Load() == 0 && c.pool.idle() {
 		return nil
 	}
 	c.mu.Lock()
 	open := slices.Clone(c.open)
 	c.mu.Unlock()
 	for _, f := range open {
-		if h := f.handle.Load(); h == nil || !due(&h.tail) {
-			continue
-		}
-		if err := f.Flush(); err != nil {
+		if err := f.ifBuffering(do); err != nil {
 			return err
 		}
 	}

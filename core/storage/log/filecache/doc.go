@@ -10,8 +10,10 @@
 // open and returns the error from every later write and sync, so that its owner learns of it.
 //
 // [File.Append] collects small appends in the open file's tail, a buffer that readers see as part of
-// the file. The cache's owner calls [Cache.FlushSlow] periodically. A file without readers can keep its
-// full buffers for [File.WriteBacklog], which bypasses the page cache.
+// the file. The cache's owner calls [Cache.FlushSlow] periodically.
+//
+// In a burst, [File.WriteBack] routes a file's appends to the cache's pool instead. They are written from there, past the
+// page cache, and stay for readers until newer appends need the room (ADR 0012).
 //
 // All methods are safe for concurrent use.
 package filecache

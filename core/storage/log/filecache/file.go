@@ -139,7 +139,7 @@ func (f *File) evict(dirty bool) bool {
 	}
 	f.handle.Store(nil)
 	f.cache.remove(f)
-	if err := h.file.Close(); err != nil {
+	if err := h.close(); err != nil {
 		f.fail(err) // any earlier write may have been lost
 	}
 	return true
@@ -192,12 +192,34 @@ func (f *File) holdForWrite() (*Handle, error) {
 	return h, err
 }
 
-// holdFlushed is holdForWrite for operations that need all appends in the file.
-func (f *File) holdFlushed() (*Handle, error) {
+// holdUnbuffered is holdForWrite for changes other than appends. They need all appends in the file, and outdate the pool's copy.
+func (f *File) holdUnbuffered() (*Handle, error) {
 	if err := f.Flush(); err != nil {
 		return nil, err
 	}
-	return f.holdForWrite()
+	h, err := f.holdForWrite()
+	if err != nil {
+		return nil, err
+	}
+	if b := h.burst.Load(); b != nil {
+		b.discard()
+	}
+	return h, nil
+}
+
+// ifBuffering calls do with the file's handle, if that has memory for appends.
+func (f *File) ifBuffering(do func(*Handle) error) error {
+	if h := f.handle.Load(); h == nil || !h.buffers() {
+		return nil
+	}
+	f.mu.Lock() // an eviction makes hold fail for a moment, and may then keep the file open
+	h := f.handle.Load()
+	held := h != nil && h.hold()
+	f.mu.Unlock()
+	if !held {
+		return nil
+	}
+	return errors.Join(do(h), h.Release())
 }
 
 // changed releases the hold after a write that returned err.

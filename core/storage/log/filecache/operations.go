@@ -1,10 +1,6 @@
 package filecache
 
-import (
-	"errors"
-
-	"github.com/quorate/quorate/core/storage/disk"
-)
+import "errors"
 
 // ReadAt implements [disk.File]. It never creates the file.
 func (f *File) ReadAt(p []byte, at int64) (int, error) {
@@ -38,42 +34,43 @@ func (f *File) Append(p []byte, at int64) error {
 	if err != nil {
 		return err
 	}
-	return f.changed(h, h.tail.append(h.file, p, at))
+	return f.changed(h, h.append(p, at))
 }
 
 // Flush writes the buffered appends, without syncing them. A failure is permanent.
-func (f *File) Flush() error {
-	if h := f.handle.Load(); h == nil || h.tail.limit.Load() == 0 {
-		return nil
-	}
-	f.mu.Lock() // an eviction makes hold fail for a moment, and may then keep the file open
+func (f *File) Flush() error { return f.ifBuffering((*Handle).unbuffer) }
+
+// WriteBack sets the route of later appends, and writes the full buffers that the file has in the pool. It reports whether
+// the file is being written directly. Reads and appends continue meanwhile. Calls must not overlap, and a failure is permanent.
+//
+// The route returns to Cached by itself if the pool has no room, the file grows slowly, or its file system has no direct writes.
+func (f *File) WriteBack(route Route) (direct bool, err error) {
 	h := f.handle.Load()
-	held := h != nil && h.hold()
-	f.mu.Unlock()
-	if !held {
-		return nil
+	if f.cache == nil || h == nil || !h.hold() {
+		return false, nil // an eviction writes all appends
 	}
-	return errors.Join(h.flush(), h.Release())
+	if route != Cached && h.burst.Load() == nil {
+		h.burst.Store(&burstTail{pool: &f.cache.pool})
+	}
+	if b := h.burst.Load(); b != nil {
+		direct, err = b.writeBack(h.file, route)
+	}
+	return direct, errors.Join(err, h.Release())
 }
 
-// A Range is a part of a file.
-type Range struct{ Position, Bytes int64 }
-
-// WriteBacklog writes the full buffers that Append has set aside. If collect is set, it bypasses the page
-// cache where it can and returns that range, and later appends set their full buffers aside too. Reads
-// continue meanwhile, and so do appends that need no write. A failure is permanent.
-func (f *File) WriteBacklog(collect bool) (Range, error) {
+// InPool reports whether the bytes between two positions are in the pool, as they were appended.
+func (f *File) InPool(from, to int64) bool {
 	h := f.handle.Load()
-	if h == nil || !h.hold() {
-		return Range{}, nil // an eviction writes the whole tail
+	if h == nil {
+		return false
 	}
-	written, err := h.tail.writeBacklog(h.file, collect)
-	return written, errors.Join(err, h.Release())
+	b := h.burst.Load()
+	return b != nil && b.holds(from, to)
 }
 
 // WriteAt implements [disk.File].
 func (f *File) WriteAt(p []byte, at int64) (int, error) {
-	h, err := f.holdFlushed()
+	h, err := f.holdUnbuffered()
 	if err != nil {
 		return 0, err
 	}
@@ -83,7 +80,7 @@ func (f *File) WriteAt(p []byte, at int64) (int, error) {
 
 // WritevAt implements [disk.File].
 func (f *File) WritevAt(pieces [][]byte, at int64) (int64, error) {
-	h, err := f.holdFlushed()
+	h, err := f.holdUnbuffered()
 	if err != nil {
 		return 0, err
 	}
@@ -93,7 +90,7 @@ func (f *File) WritevAt(pieces [][]byte, at int64) (int64, error) {
 
 // Truncate implements [disk.File].
 func (f *File) Truncate(size int64) error {
-	h, err := f.holdFlushed()
+	h, err := f.holdUnbuffered()
 	if err != nil {
 		return err
 	}
@@ -107,10 +104,7 @@ func (f *File) ReleaseExcess() error {
 	if err != nil {
 		return err
 	}
-	h.tail.writing.Lock()
-	err = disk.ReleaseExcess(h.file)
-	h.tail.writing.Unlock()
-	return errors.Join(err, h.Release())
+	return errors.Join(h.releaseExcess(), h.Release())
 }
 
 // Sync implements [disk.File]. It also covers writes by other processes. A failure is permanent.
@@ -122,6 +116,22 @@ func (f *File) Sync() error {
 	f.dirty.Store(false) // cleared first, so that a concurrent write sets it again
 	if err = h.sync(); err != nil {
 		f.dirty.Store(true)
+		f.fail(err)
+	}
+	return errors.Join(err, h.Release())
+}
+
+// SyncBlocks is like Sync, but may omit the bytes after the last multiple of [disk.BlockSize].
+func (f *File) SyncBlocks() error {
+	h, err := f.holdForWrite()
+	if err != nil {
+		return err
+	}
+	b := h.burst.Load()
+	if b == nil {
+		return errors.Join(f.Sync(), h.Release())
+	}
+	if err = h.syncBlocks(b); err != nil {
 		f.fail(err)
 	}
 	return errors.Join(err, h.Release())

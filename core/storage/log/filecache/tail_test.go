@@ -27,7 +27,7 @@ func check(t *testing.T, err error) {
 func TestReadersSeeEveryAppend(t *testing.T) {
 	content := make([]byte, 16<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
-	c := New(1)
+	c := NewWithPool(1, testPool*MaxTail)
 	f := c.LazyCreate(disk.OS{}, filepath.Join(t.TempDir(), "f"))
 	defer f.Close()
 	var size atomic.Int64
@@ -40,6 +40,7 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 		}
 	}
 	var others sync.WaitGroup
+	var manager sync.Mutex
 	for at := 0; at < len(content); {
 		n := min(len(content)-at, 1+rand.N(1<<rand.N(17)))
 		check(t, f.Append(content[at:at+n], int64(at)))
@@ -53,16 +54,22 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 		case n == 1:
 			others.Go(func() { _ = c.FlushSlow() })
 		case n < 9:
-			others.Go(func() { _, _ = f.WriteBacklog(n > 2) })
+			others.Go(func() {
+				manager.Lock()
+				defer manager.Unlock()
+				_, _ = f.WriteBack(Route(min(n-2, 2)))
+			})
+		case n < 12:
+			others.Go(func() { _ = f.SyncBlocks() })
 		}
 	}
 	others.Wait()
-	check(t, f.Sync())
+	check(t, errors.Join(c.Flush(), f.Sync()))
 	if got, err := os.ReadFile(f.name); err != nil || !bytes.Equal(got, content) {
 		t.Errorf("the file differs: %v", err)
 	}
-	if used, full := c.tails.used.Load(), c.tails.backlog.Load(); used != 0 || full != 0 {
-		t.Errorf("buffers of %d bytes and a backlog of %d remain", used, full)
+	if used := c.tails.used.Load(); used != 0 || c.pool.busy > 0 {
+		t.Errorf("tails of %d bytes and %d busy buffers remain", used, c.pool.busy)
 	}
 }
 

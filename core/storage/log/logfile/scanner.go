@@ -31,8 +31,11 @@ type Scanner struct {
 	Verify   bool
 	// HeadersOnly makes Verify return only the header, so that a batch of any size needs little memory.
 	HeadersOnly bool
+	// Trusted turns Verify off, for bytes that cannot be damaged.
+	Trusted bool
 
 	header, peeked [record.HeaderSize]byte
+	smallBatches   bool // judging by the last one
 
 	buf   []byte // file contents starting at bufAt
 	bufAt int64
@@ -66,12 +69,12 @@ func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 	case b.LastOffsetDelta() < 0 || b.BaseOffset() < 0 || b.LastOffset() < 0:
 		return nil, at, &Damage{Pos: at, Reason: "offsets are negative"}
 	}
-	if s.Verify {
+	if s.Verify && !s.Trusted {
 		if b, err = s.verify(b, at); err != nil {
 			return nil, at, err
 		}
 	}
-	s.Pos = at + size
+	s.Pos, s.smallBatches = at+size, size < scanChunk/8
 	return b, at, nil
 }
 
@@ -123,9 +126,14 @@ func (s *Scanner) Bytes(at int64, n int) ([]byte, error) {
 		return s.buf[off : off+int64(n)], nil
 	}
 	chunk := int64(scanChunk)
-	if s.HeadersOnly { // often only a few batches are needed
+	switch {
+	case s.Trusted: // the bytes are in memory, so reading ahead pays only if it covers many headers
+		if !s.smallBatches {
+			chunk = record.HeaderSize
+		}
+	case s.HeadersOnly: // often only a few batches are needed
 		chunk = int64(min(max(scanChunk, 4*len(s.buf)), verifyChunk))
-	} else if s.Verify {
+	case s.Verify:
 		chunk = verifyChunk
 	}
 	want := int(min(max(int64(n), chunk), s.Limit-at))

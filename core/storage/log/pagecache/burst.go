@@ -5,49 +5,46 @@ import "time"
 const (
 	// burstTime defines a burst: Config.BurstBytes are written in less than this time.
 	burstTime = 5 * time.Second
-	// followerShare is how many times smaller the window is for followers without readers.
-	followerShare = 16
-	// followerTime is burstTime for that window. It admits a lower rate: allocating pages can slow a node
-	// down so much that it never reaches the rate at which it would reuse them.
-	followerTime = burstTime / 4
-	// burstGrace is how long a log remains part of a burst after an extent has passed through the window.
+	// followerTime replaces it for followers without readers, whose direct writes cost no reader anything.
+	followerTime = 4 * burstTime
+	// samples is how many times the rate is measured within Config.BurstBytes.
+	samples = 16
+	// burstGrace is how long a burst lasts beyond the time at which its next sample is due.
 	burstGrace = time.Second
 )
 
-// burst chooses the extents to evict. A leader without readers keeps all its pages, because its records have yet
-// to be consumed.
-type burst struct{ read, followers window }
+// A meter reports whether the node is in a burst.
+type meter struct {
+	sampleBytes int64 // 0: there are no bursts
 
-func newBurst(limit int64) burst {
-	followerLimit := max(limit/followerShare, min(limit, 1)) // only a limit of 0 disables the window
-	return burst{
-		read:      window{limit: limit, time: burstTime, covers: func(t *Tracker) bool { return !t.readers.absent() }},
-		followers: window{limit: followerLimit, time: followerTime, covers: (*Tracker).idleFollower},
+	began time.Time // the current sample
+	bytes int64
+	took  time.Duration // the last sample; 0 before the first
+}
+
+func newMeter(burstBytes int64) meter {
+	return meter{sampleBytes: (burstBytes + samples - 1) / samples, began: time.Now()}
+}
+
+func (m *meter) add(bytes int64) {
+	m.bytes += bytes
+	complete := m.sampleBytes > 0 && m.bytes >= m.sampleBytes
+	overdue := time.Since(m.began) >= followerTime/samples // a burst after a pause then starts with a new sample
+	if complete || overdue {
+		m.took = max(time.Since(m.began), 1)
+		m.began, m.bytes = time.Now(), 0
 	}
 }
 
-// add records that a log has written e.
-func (b *burst) add(e Extent, t *Tracker) {
-	cached := cachedExtent{e, t, time.Now()}
-	b.read.add(cached)
-	b.followers.add(cached)
+// fasterThan reports whether the node writes Config.BurstBytes in less than a time.
+func (m *meter) fasterThan(limit time.Duration) bool {
+	sampleTime := limit / samples
+	return m.took > 0 && m.took < sampleTime && time.Since(m.began) < sampleTime+burstGrace
 }
 
-// nextEviction returns an extent to evict, if there is one.
-func (b *burst) nextEviction() (cachedExtent, bool) {
-	if e, ok := b.followers.nextEviction(); ok {
-		return e, true
-	}
-	return b.read.nextEviction()
-}
-
-// A window holds the newest extents of all logs, because all of them count towards a burst. It evicts only
-// from the logs that it covers.
+// A window holds the newest extents of all logs, and chooses those to evict.
 type window struct {
-	limit  int64         // in bytes; 0 disables the window
-	time   time.Duration // an extent that passes through the window in less time is part of a burst
-	covers func(*Tracker) bool
-
+	limit   int64          // in bytes; 0 disables the window
 	extents []cachedExtent // oldest first
 	bytes   int64          // in extents
 }
@@ -58,9 +55,10 @@ type cachedExtent struct {
 	written time.Time
 }
 
-func (w *window) add(e cachedExtent) {
+// add records that a log has written e.
+func (w *window) add(e Extent, t *Tracker) {
 	if w.limit > 0 && e.Bytes > 0 {
-		w.extents = append(w.extents, e)
+		w.extents = append(w.extents, cachedExtent{e, t, time.Now()})
 		w.bytes += e.Bytes
 	}
 }
@@ -71,15 +69,11 @@ func (w *window) nextEviction() (cachedExtent, bool) {
 		e := w.extents[0]
 		w.extents[0], w.extents = cachedExtent{}, w.extents[1:]
 		w.bytes -= e.Bytes
-		if !w.covers(e.tracker) {
-			continue
+		if !e.tracker.readers.absent() {
+			e.tracker.readers.windowStart.Store(e.End)
 		}
-		e.tracker.readers.windowStart.Store(e.End)
-		if time.Since(e.written) >= w.time || e.tracker.readers.lagging() {
-			continue
-		}
-		e.tracker.lastInBurst = time.Now()
-		if !e.Uncached {
+		inBurst := time.Since(e.written) < burstTime
+		if e.Uncached || (inBurst && e.tracker.needsOnlyTheWindow()) {
 			return e, true
 		}
 	}

@@ -28,7 +28,7 @@ func TestBurstCache(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cache, log := newBurst(tt.limit), &Tracker{}
+				cache, log := window{limit: tt.limit}, &Tracker{}
 				var evicted []int64
 				for end := int64(10); end <= 60; end += 10 {
 					log.readers.note(end)    // a reader at the end of the log
@@ -51,40 +51,32 @@ func TestBurstCache(t *testing.T) {
 	}
 }
 
-func TestFollowersWithoutReadersHaveASmallerWindow(t *testing.T) {
-	const limit, window = 200 * followerShare, 1250 * time.Millisecond
+func TestMeter(t *testing.T) {
+	const sample, sampleTime = 100, burstTime / samples
 	for _, tt := range []struct {
-		name        string
-		gap         time.Duration // between extents
-		leader      bool          // the other log is a leader
-		read        bool          // a consumer reads the other log's first record after the third extent
-		wantEvicted []int64       // by end offset; the even ones belong to a log with a reader
+		name       string
+		limit      int64
+		gap, after time.Duration // between the two halves of a sample; after it
+		want       bool
 	}{
-		{"a burst", window/2 - 1, false, false, []int64{1, 3, 5}},
-		{"too slow for a burst", window / 2, false, false, nil},
-		{"a leader waits for its consumers", 0, true, false, nil},
-		{"a consumer appears", 0, false, true, []int64{1}},
+		{"just fast enough", sample * samples, sampleTime - 1, 0, true},
+		{"too slow", sample * samples, sampleTime, 0, false},
+		{"a short pause", sample * samples, 0, sampleTime + burstGrace - 1, true},
+		{"the burst has ended", sample * samples, 0, sampleTime + burstGrace, false},
+		{"half a sample", 2 * sample * samples, 0, 0, false},
+		{"disabled", 0, 0, 0, false},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				cache, logs := newBurst(limit), [2]Tracker{}
-				logs[0].readers.note(0)
-				logs[1].follower.Store(!tt.leader)
-				var evicted []int64
-				for end := int64(1); end <= 8; end++ {
-					cache.add(Extent{Bytes: 100, End: end}, &logs[end%2])
-					for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
-						evicted = append(evicted, e.End)
-					}
-					if end == 3 && tt.read {
-						logs[1].readers.note(0)
-					}
-					time.Sleep(tt.gap)
-				}
-				if !slices.Equal(evicted, tt.wantEvicted) {
-					t.Errorf("evicted %v, want %v", evicted, tt.wantEvicted)
-				}
-			})
+		synctest.Test(t, func(t *testing.T) {
+			m := newMeter(tt.limit)
+			time.Sleep(time.Hour)
+			m.add(1) // the idle hour must not count against the next sample
+			m.add(sample / 2)
+			time.Sleep(tt.gap)
+			m.add(sample / 2)
+			time.Sleep(tt.after)
+			if got := m.fasterThan(burstTime); got != tt.want {
+				t.Errorf("%s: got %v", tt.name, got)
+			}
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/core/storage/log/filecache"
 )
 
 // fakeLog writes back an extent of a fixed size whenever it is asked to.
@@ -19,8 +20,8 @@ type fakeLog struct {
 	failure error
 }
 
-func (l *fakeLog) WriteBack(bypass bool) (Extent, error) {
-	return Extent{Bytes: l.bytes, Uncached: bypass}, nil
+func (l *fakeLog) WriteBack(filecache.Route) (Extent, error) {
+	return Extent{Bytes: l.bytes}, nil
 }
 
 func (l *fakeLog) Err() error { return l.failure }
@@ -28,10 +29,8 @@ func (l *fakeLog) Err() error { return l.failure }
 // grow makes the log due several times, and returns the first error of its write-back.
 func (l *fakeLog) grow(times int) (err error) {
 	for range times {
-		l.Appended(0, directBytes, true)
-		for _, t := range l.manager.takeDue() {
-			err = errors.Join(err, l.manager.writeBack(t))
-		}
+		l.Appended(0, WriteBackBytes, true)
+		err = errors.Join(err, l.manager.writeBack(l.manager.takeDue()))
 	}
 	return err
 }
@@ -98,25 +97,46 @@ func TestWriteBackDrainsTheDisk(t *testing.T) {
 	}
 }
 
-func TestOnlyAFollowerInABurstBypassesTheCache(t *testing.T) {
+func TestRoute(t *testing.T) {
+	const fast, moderate, slow = 0, burstTime / samples, followerTime / samples // between samples
+	read := func(l *fakeLog) { l.Read(0) }
+	lead := func(l *fakeLog) { l.Appended(0, WriteBackBytes, false) }
+	readBy := func(readers int64) func(*fakeLog) {
+		return func(l *fakeLog) {
+			read(l)
+			from := l.fanOut.furthest
+			for range readers {
+				l.Sending(from, from+100)
+			}
+			l.fanOut.addWritten(fanOutBytes)
+		}
+	}
 	for name, tt := range map[string]struct {
+		gap  time.Duration
 		then func(*fakeLog)
-		want bool
+		want filecache.Route
 	}{
-		"the burst continues":             {func(*fakeLog) { time.Sleep(burstGrace - 1) }, true},
-		"the burst has ended":             {func(*fakeLog) { time.Sleep(burstGrace) }, false},
-		"a reader appears":                {func(l *fakeLog) { l.Read(0) }, false},
-		"it becomes the leader":           {func(l *fakeLog) { l.Appended(0, directBytes, false) }, false},
-		"the commit log has its own disk": {func(l *fakeLog) { l.manager.fsys, l.manager.paths = disk.OS{}, Paths{t.TempDir(), "/dev"} }, false},
+		"a follower":                      {moderate, func(*fakeLog) {}, filecache.Direct},
+		"a slow follower":                 {slow, func(*fakeLog) {}, filecache.Cached},
+		"a reader":                        {fast, read, filecache.DirectKept},
+		"a reader at a moderate rate":     {moderate, read, filecache.Cached},
+		"a reader behind the window":      {fast, func(l *fakeLog) { l.readers.windowStart.Store(1); read(l) }, filecache.Cached},
+		"four readers":                    {fast, readBy(4), filecache.DirectKept},
+		"five readers":                    {fast, readBy(5), filecache.Cached},
+		"readers that have left":          {fast, func(l *fakeLog) { readBy(5)(l); readBy(1)(l) }, filecache.DirectKept},
+		"a leader without readers":        {fast, lead, filecache.Cached},
+		"a leader with a reader":          {fast, func(l *fakeLog) { lead(l); read(l) }, filecache.DirectKept},
+		"the commit log has its own disk": {fast, func(l *fakeLog) { l.manager.fsys, l.manager.paths = disk.OS{}, Paths{t.TempDir(), "/dev"} }, filecache.Cached},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLog(&evictingFS{}, Config{Enabled: true, BurstBytes: 1}, 1)
-			if err := l.grow(3); err != nil || !l.uncached.Load() {
-				t.Fatalf("a burst uses the cache: %v", err)
+			l := newLog(&evictingFS{}, Config{Enabled: true, BurstBytes: samples}, 1)
+			time.Sleep(tt.gap)
+			if err := l.grow(1); err != nil {
+				t.Fatal(err)
 			}
 			tt.then(l)
-			if l.manager.bypasses(&l.Tracker) != tt.want {
-				t.Errorf("%s: got %v", name, !tt.want)
+			if got := l.manager.route(&l.Tracker); got != tt.want {
+				t.Errorf("%s: got route %d, want %d", name, got, tt.want)
 			}
 		})
 	}
@@ -162,8 +182,8 @@ func TestEvictionStopsAtAFailure(t *testing.T) {
 				l := newLog(fsys, Config{Enabled: true, BurstBytes: 100}, 100)
 				l.failure = tt.failure
 				l.follower.Store(true)
-				l.manager.burst.add(Extent{Bytes: 100}, &l.Tracker)
-				l.manager.burst.add(Extent{Bytes: 100}, &l.Tracker)
+				l.manager.window.add(Extent{Bytes: 100}, &l.Tracker)
+				l.manager.window.add(Extent{Bytes: 100}, &l.Tracker)
 				if err := l.grow(1); !errors.Is(err, tt.evictErr) || fsys.calls != tt.wantCalls {
 					t.Errorf("got %v after %d evictions, want %v after %d", err, fsys.calls, tt.evictErr, tt.wantCalls)
 				}

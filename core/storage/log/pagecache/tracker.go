@@ -2,21 +2,17 @@ package pagecache
 
 import (
 	"sync/atomic"
-	"time"
+
+	"github.com/quorate/quorate/core/storage/log/filecache"
 )
 
-const (
-	// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
-	WriteBackBytes = 512 << 10
-	// directBytes replaces it while the log is written directly. Smaller direct writes cost more CPU.
-	directBytes = 2 * WriteBackBytes
-)
+// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
+const WriteBackBytes = 512 << 10
 
-// Log is what a Manager needs from a partition log. Only Run calls it.
+// Log is what a Manager needs from a partition log. Calls for one log do not overlap.
 type Log interface {
-	// WriteBack passes recently appended bytes to the disk, without syncing them. If bypass is set, the next
-	// ones would be evicted unread, so they may be written directly.
-	WriteBack(bypass bool) (Extent, error)
+	// WriteBack passes recently appended bytes to the disk, without syncing them, and sets the route of the next ones.
+	WriteBack(filecache.Route) (Extent, error)
 	// Err returns an error if the log has failed or is closed.
 	Err() error
 }
@@ -37,28 +33,23 @@ type Tracker struct {
 
 	queued   atomic.Bool // its write-back is due
 	follower atomic.Bool // the last append was a copy of a leader's
-	uncached atomic.Bool // the last extent was written directly
 	readers  readers
+	fanOut   fanOut
 
 	evictions, evictedEnd atomic.Int64 // see Evictions; written by Run
-
-	lastInBurst time.Time // when the window last found it in a burst; owned by Run
 }
 
 // Init connects the tracker to m, which may be nil. Evenly loaded logs with consecutive numbers are written back
 // in turns, rather than all at once.
 func (t *Tracker) Init(m *Manager, log Log, number uint32) {
 	const goldenRatio = 0x9e3779b9 // its fraction, times 2^32; its multiples are spread evenly
-	t.manager, t.log, t.phase = m, log, uint32(uint64(number*goldenRatio)*directBytes>>32)
+	t.manager, t.log, t.phase = m, log, uint32(uint64(number*goldenRatio)*WriteBackBytes>>32)
 }
 
 // Appended records that the log's active segment has grown from one size to another.
 func (t *Tracker) Appended(from, to int64, asFollower bool) {
-	step, phase := int64(WriteBackBytes), int64(t.phase)
-	if t.uncached.Load() {
-		step = directBytes
-	}
-	if t.manager == nil || (from+phase)/step == (to+phase)/step {
+	phase := int64(t.phase)
+	if t.manager == nil || (from+phase)/WriteBackBytes == (to+phase)/WriteBackBytes {
 		return
 	}
 	t.follower.Store(asFollower)
@@ -69,6 +60,15 @@ func (t *Tracker) Appended(from, to int64, asFollower bool) {
 
 // idleFollower reports whether the log copies records that it will probably never read.
 func (t *Tracker) idleFollower() bool { return t.follower.Load() && t.readers.absent() }
+
+// needsOnlyTheWindow reports whether older records may leave the memory. A leader without readers needs them all, because
+// they have yet to be consumed.
+func (t *Tracker) needsOnlyTheWindow() bool {
+	if t.readers.absent() {
+		return t.follower.Load()
+	}
+	return !t.readers.lagging()
+}
 
 // Evictions describes what the Manager has evicted of a log so far.
 type Evictions struct{ count, end int64 }
@@ -92,3 +92,6 @@ func (t *Tracker) Read(offset int64) {
 		t.readers.note(offset)
 	}
 }
+
+// Sending records that a reader is about to get the offsets [from, end).
+func (t *Tracker) Sending(from, end int64) { t.fanOut.addSent(from, end) }
