@@ -82,9 +82,15 @@ type world struct {
 	lost    int                       // number of pages lost
 	copied  uint64                    // the last entry in the node's copy of the metadata, as of the last cut
 	large   bool                      // some records are large enough to be written once
+	burst   bool                      // the power is cut only while the pool is in use
 }
 
 func newWorld(t *testing.T, backend string) *world {
+	t.Helper()
+	return newWorldWith(t, backend, smallFiles())
+}
+
+func newWorldWith(t *testing.T, backend string, settings map[string]any) *world {
 	t.Helper()
 	dir := t.TempDir()
 	w := &world{t: t, plan: rand.New(rand.NewPCG(*seed, 17)), rnd: rand.New(rand.NewPCG(*seed, 18))}
@@ -92,7 +98,7 @@ func newWorld(t *testing.T, backend string) *world {
 		w.acked[p] = map[int]int64{}
 	}
 	var err error
-	w.cluster, err = lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 1, Kafka: smallFiles(), TopicLimits: frequentCheckpoints()})
+	w.cluster, err = lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 1, Kafka: settings, TopicLimits: frequentCheckpoints()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +194,12 @@ func (w *world) produceUntilCut(ctx context.Context, cut int, moveTo string) {
 		offset    int64
 	}
 	acks := make(chan ack, 1<<20)
-	w.fs.allow(w.plan.IntN(400))
+	changes := w.plan.IntN(400)
+	if w.burst {
+		defer w.cutInBurst(ctx, changes)()
+	} else {
+		w.fs.allow(changes)
+	}
 	// Produce blocks while the client's buffer is full, which may be permanent once the power is off.
 	producing, stop := context.WithCancel(ctx)
 	defer stop()
