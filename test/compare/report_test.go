@@ -78,7 +78,7 @@ func TestReport(t *testing.T) {
 		t.Skip("SKIPPED: chromium is missing; apt-get install chromium")
 	}
 	// The first has every chart, but too few rounds for intervals.
-	page, example := pageOf(t, "testdata/result.json"), pageOf(t, "../../docs/results/example.json")
+	page, example := pageOf(t, "testdata/result.json"), pageOf(t, "testdata/focused.json")
 	existing := pageOf(t, "testdata/existing.json") // several rates on an existing cluster
 	results := filepath.Join("..", "results")
 	if err := os.MkdirAll(results, 0o755); err != nil {

@@ -1,6 +1,6 @@
-"""Puts a result of `quorate compare -o json` into the manual, so that its tables and its picture come from one run.
+"""Puts a result of `quorate compare -o json` into the manual, so that its tables and pictures come from one run.
 
-A run of two backends becomes the example in docs/compare.md. A run of more becomes the figures of docs/backends.md.
+The run becomes the figures of docs/backends.md and the example in docs/compare.md, so that the two pages agree.
 The samples are kept in docs/results. The sentences around the figures are not changed, so read them afterwards.
 """
 
@@ -23,6 +23,7 @@ TABLES = {
     + [("How long am I down", "")],
     "partial": [("What if only some links", f"{s}: longest") for s in ("quorum loss", "constrained election", "chain")],
 }
+EXAMPLE_ROWS = ("throughput", "outage with a frozen follower")  # the labels of the rows that compare.md shows
 RANGE = re.compile(r" \([^()]* to [^()]*\)")
 
 
@@ -100,19 +101,18 @@ def save(result: dict[str, Any], name: str) -> Path:
     return saved
 
 
-def renew_example(result: dict[str, Any]) -> None:
-    if not result.get("focused"):
-        sys.exit("the example needs a default run")
-    saved = save(result, "example.json")
-    answer = show(saved).partition("\nDetails\n")[0]
-    if not answer.startswith("Recommendation"):
-        sys.exit(f"the example needs a run without warnings, but it has: {answer.splitlines()[0]}")
-    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n", "```", f"{answer}…\n")
+def renew_example(saved: Path) -> None:
+    """Shows the recommendation in compare.md, with a few rows of the table below it."""
+    answer = show(saved).partition("Recommendation:")[2]
+    advice, rows = answer.split("\n\n")[:2]
+    header, *metrics = re.split(r"\n(?=\S)", rows)
+    excerpt = "".join(f"{metric}\n…\n" for metric in metrics if metric.startswith(EXAMPLE_ROWS))
+    text = f"Recommendation:{advice}\n\n{header}\n{excerpt}"
+    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n", "```", text)
     photograph(saved, DOCS / "compare.png", "h1", "#answer")
 
 
-def renew_figures(result: dict[str, Any]) -> None:
-    saved = save(result, "backends.json")
+def renew_figures(result: dict[str, Any], saved: Path) -> None:
     report = show(saved, "-o", "markdown")
     parts = {"run": describe(result, report)} | {name: table(report, rows) for name, rows in TABLES.items()}
     for name, text in parts.items():
@@ -126,10 +126,9 @@ def main() -> None:
     result = json.loads(Path(sys.argv[1]).read_text(encoding="utf-8"))
     if result.get("interrupted") or result.get("faults"):
         sys.exit("the run was interrupted, or a backend lost data; the manual shows only complete runs")
-    if len(result["contenders"]) == 2:
-        renew_example(result)
-    else:
-        renew_figures(result)
+    saved = save(result, "backends.json")
+    renew_figures(result, saved)
+    renew_example(saved)
 
 
 if __name__ == "__main__":

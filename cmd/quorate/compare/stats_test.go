@@ -35,7 +35,7 @@ func normal(deviation float64) noise {
 // stalls is skewed: most samples are close together, and a few are several times as large.
 func stalls(r *rand.Rand, _ Measure) float64 { return 0.2 * math.Pow(r.ExpFloat64(), 2) }
 
-// observed resembles docs/results/example.json, in which an outage after a kill ends with one of the first retries.
+// observed resembles test/compare/testdata/focused.json, in which an outage after a kill ends with one of the first retries.
 func observed(r *rand.Rand, m Measure) float64 {
 	if m.step == 0 {
 		return 0.05 * r.NormFloat64()
