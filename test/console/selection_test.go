@@ -113,7 +113,10 @@ func TestDownloadsHaveWhatTheirRangeNames(t *testing.T) {
 	b.Fill("from", "2021-01-04")
 	b.Fill("until", "2021-01-04")
 	day := sorted(b.downloaded())
-	equal(t, "the day", []any{len(day), day[0], day[len(day)-1]}, []any{24, `{"at":"2021-01-03T23:00:00Z","third":2}`, `{"at":"2021-01-04T22:00:00Z","third":1}`})
+	if len(day) != 24 {
+		t.Fatalf("the day has the records %q", day)
+	}
+	equal(t, "its first and last record", []string{day[0], day[23]}, []string{`{"at":"2021-01-03T23:00:00Z","third":2}`, `{"at":"2021-01-04T22:00:00Z","third":1}`})
 
 	b.Fill("until", "2021-01-02")
 	equal(t, "the status for an empty range", b.Follow("Download"), http.StatusNotFound)
