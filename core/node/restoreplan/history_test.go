@@ -126,6 +126,7 @@ func TestATrimHidesNoRepeatedEpoch(t *testing.T) {
 		"[1 2] unclean, 3 loses 3-13 whole":  logOf(3, 13, 2, 3),
 		"[1 2] unclean, 3 loses 3-9 whole":   logOf(3, 9, 2, 3),
 		"[1 2] unclean, 3 loses 13-18 whole": logOf(3, 18, 2, 13),
+		"[1 2] unclean, 3 loses 8-18 whole":  logOf(3, 18, 2, 8, 3, 8),
 	} {
 		surveys := []Survey{holding(t, 1, changed, 2, 50), holding(t, 2, changed, 2, 50), holding(t, 3, dumped, 3, 45)}
 		for i, c := range []nodeCopy{logOf(1, 9, 2, 7), logOf(2, 9, 2, 7), lone} {

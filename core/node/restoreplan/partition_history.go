@@ -45,15 +45,15 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 			parted = clash
 			continue
 		}
-		shared = min(a.endOfMark(i), b.endOfMark(j))
-		if shared < min(a.End, b.End) || parted == clash {
-			return parted, shared
-		}
 		// Both sides of a store may have used this epoch, and one has deleted the batch that would show it.
 		if a.onForkedStore != b.onForkedStore && x.Start != y.Start {
 			return clash, 0
 		}
-		return agree, shared
+		shared = min(a.endOfMark(i), b.endOfMark(j))
+		if shared == min(a.End, b.End) && parted != clash {
+			return agree, shared
+		}
+		return parted, shared
 	}
 	if a.End > b.End {
 		a, b = b, a
