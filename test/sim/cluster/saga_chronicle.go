@@ -126,6 +126,10 @@ func newEra(voters []*machine, b *backend, parent *era) *era {
 	}
 }
 
+func (e *era) descendsFrom(ancestor *era) bool {
+	return e.parent != nil && (e.parent == ancestor || e.parent.descendsFrom(ancestor))
+}
+
 // era returns an incarnation. Only the founding was not noted by a restore. The caller holds mu.
 func (h *chronicle) era(incarnation string) *era {
 	if h.founding == nil {
@@ -357,7 +361,8 @@ func (h *chronicle) checkChoice(r *restoration, kept *era) {
 	clocksAgree := !slices.ContainsFunc(r.machines, func(m *machine) bool { return m.site.skew != 0 })
 	for _, s := range r.found {
 		other := h.era(s.Incarnation)
-		continued := other.born.After(kept.born) && !other.first.IsZero()
+		ordered := clocksAgree || other.descendsFrom(kept) // the same holds for two restores of different nodes
+		continued := ordered && other.born.After(kept.born) && !other.first.IsZero()
 		ranBeside := other.last.After(kept.born) && len(h.surveysOf(r, other)) >= len(h.surveysOf(r, kept))
 		if other != kept && (continued || (ranBeside && clocksAgree)) {
 			h.c.history.violate(rightHistoryIsKept, anyPartition, "the restore has set aside the history of node %d, in which the cluster has continued", s.Node)

@@ -114,6 +114,16 @@ func (s *site) keepCopy(ctx context.Context, p *process) {
 	}
 }
 
+// hasCopiedTopics reports whether the machine's copy of the metadata has the last topic that a saga creates.
+func (m *machine) hasCopiedTopics() bool {
+	kept := m.site.kept.Load()
+	if kept == nil {
+		return false
+	}
+	_, found := kept.image.Topic(ledgerTopic)
+	return found
+}
+
 // applied returns how far the machine's identity file says that it has applied the metadata log.
 func (m *machine) applied() (identity.Applied, error) {
 	g := m.stored
