@@ -119,3 +119,16 @@ func TestNamesGivenTwiceCountOnce(t *testing.T) {
 	s.ok(`^deleted g\n$`, "group delete g g")
 	s.ok(`^deleted a\ndeleted b\n$`, "topic delete a b a")
 }
+
+func TestGroupResetCountsRecordsInJSON(t *testing.T) {
+	s := newSession(t)
+	s.ok("", "topic create t -p 1")
+	s.transaction("first", "t", "a", "b")(kgo.TryCommit)
+	s.transaction("second", "t", "c")(kgo.TryCommit)
+	s.ok(`^a\nb\nc\n$`, "consume t -o start -n 3") // waits for the markers
+	s.ok("", "group reset g --topic t --to 0")
+	s.ok(`"skipped": 4,\n "repeated": 0,\n "skipped_records": 3,\n "repeated_records": 0\n`, "group reset g --topic t --to 4 -o json")
+	const back = "group reset g --topic t --to 2020-01-02T12:00:00+01:00 --dry-run -o "
+	s.ok(`"repeated": 4,\n "skipped_records": 0,\n "repeated_records": 3,\n "time": "2020-01-02T11:00:00Z"\n`, back+"json")
+	s.ok(`\n repeated: 4\n repeated_records: 3\n`, back+"yaml")
+}

@@ -77,7 +77,7 @@ func TestShareResetCountsUnfinishedRecords(t *testing.T) {
 			t.Errorf("to %s: got %q, want %q", to, s.stderr, want)
 		}
 	}
-	s.ok(`"skipped": 1,\n "repeated": 2\n`, "group reset g --topic t --to 2 -o json")
+	s.ok(`"skipped": 1,\n "repeated": 2,\n "skipped_records": 1,\n "repeated_records": 2\n`, "group reset g --topic t --to 2 -o json")
 }
 
 func TestShareDrainPassesMarkers(t *testing.T) {

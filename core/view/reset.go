@@ -34,6 +34,7 @@ type ResetOffset struct {
 	SkippedRuns  []lag.Run    `json:"-"` // empty if Estimated
 	RepeatedRuns []lag.Run    `json:"-"`
 	TopicID      kadm.TopicID `json:"-"`
+	Partitions   int          `json:"-"` // of the topic
 	Clamped      bool         `json:"-"` // the target is outside the partition
 }
 
@@ -157,7 +158,8 @@ func (b beforeReset) move(id PartitionID, target ResetTarget, atTime kadm.Listed
 		}
 		s.atTime = min(s.atTime, s.end) // it was listed after the end
 	}
-	o = ResetOffset{Topic: id.Topic, Partition: id.Partition, TopicID: b.topics[id.Topic].ID, Previous: s.committed}
+	topic := b.topics[id.Topic]
+	o = ResetOffset{Topic: id.Topic, Partition: id.Partition, TopicID: topic.ID, Partitions: len(topic.Partitions), Previous: s.committed}
 	o.Offset, o.Clamped = target.in(s)
 	o.Lag = s.end - o.Offset
 	if hasOffset {

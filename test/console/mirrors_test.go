@@ -48,7 +48,7 @@ func TestMirrors(t *testing.T) {
 	b.WantNot("Add partitions", "Empty")
 	b.Follow("old")
 	b.Reload("legacy-billing copied ready to move")
-	resetMirroredGroup(t, c, b)
+	resetMirroredGroup(t, c, b, atSource)
 	b.Go("mirrors/old")
 	atSource("topic", "delete", "legacy-stock")
 	b.Reload("legacy-stock 2 stopped")

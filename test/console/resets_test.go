@@ -3,6 +3,7 @@
 package console
 
 import (
+	"context"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -45,7 +47,7 @@ func TestResetAfterATrim(t *testing.T) {
 	c.writeNumbered(t, "trimmed", 1, 84)
 	c.commit(t, "laggard", "trimmed", 5)
 	b := visit(t, admin, "groups/laggard/reset?to=10")
-	b.Want("skip 5 records")
+	b.Want("Offset change", "The table counts offsets", "skip 5 records")
 	c.trim(t, "trimmed", 7)
 	equal(t, "the status for another count", b.Follow("Reset 1 offset"), http.StatusConflict)
 	b.Want("skip 3 records")
@@ -59,6 +61,32 @@ func TestResetAfterATrim(t *testing.T) {
 
 	equal(t, "the status for a time in the future", b.Try("groups/laggard/reset?to=2206-01-31"), http.StatusUnprocessableEntity)
 	b.Want("in the future")
+}
+
+//test:long
+func TestAResetOfAllStillCoversAll(t *testing.T) {
+	s := subject{shared(t), t, "widening"}
+	s.group()
+	grow := func() {
+		_, err := s.Admin.CreatePartitions(step(t), 1, s.name)
+		must.NoError(t, err)
+		s.awaitMetadata(t)
+		s.awaitTopic(t, s.name, true)
+	}
+	b := visit(t, admin, "groups/widening/reset?to=earliest")
+	grow()
+	equal(t, "the status after a new partition", b.Follow("Reset 2 offsets"), http.StatusConflict)
+	b.Want("a topic has got more partitions")
+
+	s.commit(t, s.name, "customers", 0)
+	equal(t, "the status after a new topic", b.Follow("Reset 3 offsets"), http.StatusConflict)
+	b.Want("the group's topics have changed")
+	equal(t, "the offset after the refusals", s.committed(t, s.name, s.name), int64(1))
+
+	b.Go("groups/widening/reset?to=earliest&topic=widening&partitions=0")
+	grow()
+	equal(t, "the status for a named partition", b.Follow("Reset 1 offset"), http.StatusOK)
+	equal(t, "the offset", s.committed(t, s.name, s.name), int64(0))
 }
 
 //test:long
@@ -97,19 +125,28 @@ func TestResetOfAShareGroupIsCounted(t *testing.T) {
 }
 
 // resetMirroredGroup is a part of TestMirrors, whose mirror copies the group.
-func resetMirroredGroup(t *testing.T, c *cluster, b *browser) {
+func resetMirroredGroup(t *testing.T, c *cluster, b *browser, atSource func(args ...string)) {
 	const warning = "mirror old copies this group; its offsets in legacy-orders will no longer be copied"
 	if got := c.cli(t, "group reset legacy-billing --topic legacy-orders --to earliest --dry-run"); !strings.Contains(got, warning) {
 		t.Errorf("the command line says %q", got)
 	}
 	b.Go("groups/legacy-billing/reset?to=earliest")
-	b.Want(warning)
-	b.Follow("button.danger")
+	b.Want(warning, "read 1 record again", "can still move while the mirror copies")
+	consumed := func() (sum int64) {
+		offsets, err := c.Admin.FetchOffsets(step(t), "legacy-billing")
+		must.NoError(t, err)
+		offsets.Each(func(o kadm.OffsetResponse) { sum += o.At })
+		return sum
+	}
+	atSource("group", "reset", "legacy-billing", "--topic", "legacy-orders", "--to", "latest")
+	must.NoError(t, lab.Await(step(t), "the copy of the offsets", func(context.Context) (bool, string) { return consumed() == 2, "older offsets" }))
+	equal(t, "the status after the mirror has moved the offsets", b.Follow("button.danger"), http.StatusOK)
+	equal(t, "the sum of the offsets", consumed(), int64(0))
 	b.Go("mirrors/old")
 	b.Reload("legacy-billing moved")
 
 	b.Go("groups/analytics/reset?to=earliest")
-	b.WantNot("mirror old")
+	b.WantNot("mirror old", "can still move")
 	b.Go("topics/legacy-orders/produce")
 	b.Want("You cannot write records here", "mirror of old")
 	for _, page := range []string{"empty", "partitions"} {

@@ -84,7 +84,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	adm := kadm.NewClient(client)
 	var group view.GroupRef
 	var list []view.ResetOffset
-	var warnings []string
+	var mirroring resets.Mirroring
 	err := kafka.UntilAvailable(ctx, func() (err error) {
 		if group, err = view.ResolveGroup(ctx, adm, name, r.share); err != nil {
 			return err
@@ -92,7 +92,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 		if list, err = view.PlanReset(ctx, client, group, r.topics, r.partitions, target); err != nil {
 			return err
 		}
-		warnings, err = resets.MirrorWarnings(ctx, client, name, list)
+		mirroring, err = resets.AskMirrors(ctx, client, name, list)
 		return err
 	})
 	if parse.IsAmbiguous(err) {
@@ -101,7 +101,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	if err != nil {
 		return err
 	}
-	for _, warning := range warnings {
+	for _, warning := range mirroring.Warnings {
 		cli.Warnf(cmd, "%s", warning)
 	}
 	if !r.dryRun {
@@ -120,11 +120,38 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	if clamped > 0 {
 		cli.Warnf(cmd, "--to %s is outside %s; the nearest offset is used there", r.to, phrase.Plural(clamped, "partition"))
 	}
-	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), list, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
+	var counted []countedOffset
+	if r.out.Format != "table" { // counting reads the records, and the table has no column for them
+		counted = countOffsets(ctx, client, target, list)
+	}
+	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), counted, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
 	if r.dryRun && r.out.Format == "table" {
 		explainDryRun(cmd.ErrOrStderr(), target, resets.Count(ctx, client, records.NewDecoder(), list))
 	}
 	return err
+}
+
+// countedOffset is a row in JSON or YAML.
+type countedOffset struct {
+	view.ResetOffset
+	SkippedRecords  int64 `json:"skipped_records"`
+	RepeatedRecords int64 `json:"repeated_records"`
+	// RecordsEstimated is set if either count is only an upper bound.
+	RecordsEstimated bool `json:"records_estimated,omitempty"`
+	// Time is what --to has named, if that is a time.
+	Time time.Time `json:"time,omitzero"`
+}
+
+func countOffsets(ctx context.Context, client *kgo.Client, target view.ResetTarget, list []view.ResetOffset) []countedOffset {
+	var used time.Time
+	if at, ok := target.Time(); ok {
+		used = at.UTC()
+	}
+	counted := make([]countedOffset, len(list))
+	for i, e := range resets.CountEach(ctx, client, records.NewDecoder(), list) {
+		counted[i] = countedOffset{list[i], e.Skipped.Records, e.Repeated.Records, e.Skipped.AtMost || e.Repeated.AtMost, used}
+	}
+	return counted
 }
 
 func explainDryRun(w io.Writer, target view.ResetTarget, effect resets.Effect) {

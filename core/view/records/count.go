@@ -32,13 +32,26 @@ func (t Tally) Words(format func(n int64, noun string) string) string {
 	return format(t.Records, "record")
 }
 
-// Count counts the records at some offsets, whose runs must ascend in each partition. It has to read them, because an
+// Plus returns the sum of two tallies.
+func (t Tally) Plus(other Tally) Tally {
+	return Tally{t.Records + other.Records, t.AtMost || other.AtMost}
+}
+
+// Count returns the sum of CountEach.
+func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[view.PartitionID][]lag.Run) (total Tally) {
+	for _, tally := range CountEach(ctx, client, decoder, at) {
+		total = total.Plus(tally)
+	}
+	return total
+}
+
+// CountEach counts the records at some offsets, whose runs must ascend in each partition. It has to read them, because an
 // offset may hold a transaction's marker, or nothing after compaction. If they are too many or cannot be read, the
 // number of offsets is the upper bound. Aborted and pending records also make it one, since only some consumers get them.
-func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[view.PartitionID][]lag.Run) Tally {
+func CountEach(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[view.PartitionID][]lag.Run) map[view.PartitionID]Tally {
 	byTopic := map[string]map[int32][]lag.Run{}
+	bounds := map[view.PartitionID]Tally{}
 	var offsets int64
-	partitions := 0
 	for id, runs := range at {
 		if len(runs) == 0 {
 			continue
@@ -47,33 +60,33 @@ func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[vie
 			byTopic[id.Topic] = map[int32][]lag.Run{}
 		}
 		byTopic[id.Topic][id.Partition] = runs
-		offsets += lag.Offsets(runs)
-		partitions++
+		bounds[id] = Tally{lag.Offsets(runs), true}
+		offsets += bounds[id].Records
 	}
-	bound := Tally{offsets, true}
-	if offsets > countedOffsets || partitions > countedPartitions {
-		return bound
+	if offsets > countedOffsets || len(bounds) > countedPartitions {
+		return bounds
 	}
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	budget := NewBudget(Limits{Bytes: countedBytes, Time: countTime})
-	var total Tally
+	counted := map[view.PartitionID]Tally{}
 	for topic, runs := range byTopic {
 		r, err := Open(ctx, client, decoder, budget, Scope{Topic: topic})
-		if err != nil || !r.count(ctx, runs, &total) {
-			return bound
+		if err != nil || !r.count(ctx, runs, counted) {
+			return bounds
 		}
 	}
-	return total
+	return counted
 }
 
-// count adds to total, and reports whether it could read all the offsets.
-func (r *Reader) count(ctx context.Context, at map[int32][]lag.Run, total *Tally) bool {
+// count adds its partitions to counted, and reports whether it could read all the offsets.
+func (r *Reader) count(ctx context.Context, at map[int32][]lag.Run, counted map[view.PartitionID]Tally) bool {
 	for id, runs := range at {
 		if int(id) >= len(r.Partitions) {
 			return false
 		}
 		p := &r.Partitions[id]
+		var total Tally
 		_, err := r.read(ctx, p, runs[0].First, runs[len(runs)-1].Last+1, func(rec *Record) bool {
 			for rec.Offset > runs[0].Last {
 				runs = runs[1:]
@@ -87,6 +100,7 @@ func (r *Reader) count(ctx context.Context, at map[int32][]lag.Run, total *Tally
 		if err != nil || p.Err != nil || len(r.skipped.notes) > 0 {
 			return false
 		}
+		counted[view.PartitionID{Topic: r.Scope.Topic, Partition: id}] = total
 	}
 	return true
 }

@@ -24,24 +24,35 @@ type Effect struct {
 	Fresh int64
 }
 
-// Count returns the effect of a plan in records, where its rows count offsets.
-func Count(ctx context.Context, client *kgo.Client, decoder *records.Decoder, plan []view.ResetOffset) (e Effect) {
-	skipped, repeated := map[view.PartitionID][]lag.Run{}, map[view.PartitionID][]lag.Run{}
-	for _, o := range plan {
-		skipped[o.ID()], repeated[o.ID()] = o.SkippedRuns, o.RepeatedRuns
+// Count returns the sum of CountEach.
+func Count(ctx context.Context, client *kgo.Client, decoder *records.Decoder, plan []view.ResetOffset) (total Effect) {
+	for _, e := range CountEach(ctx, client, decoder, plan) {
+		total = Effect{total.Skipped.Plus(e.Skipped), total.Repeated.Plus(e.Repeated), total.Fresh + e.Fresh}
 	}
-	e.Skipped = records.Count(ctx, client, decoder, skipped)
-	e.Repeated = records.Count(ctx, client, decoder, repeated)
+	return total
+}
+
+// CountEach returns the effect of each row of a plan in records, where the row itself counts offsets.
+func CountEach(ctx context.Context, client *kgo.Client, decoder *records.Decoder, plan []view.ResetOffset) []Effect {
+	skippedRuns, repeatedRuns := map[view.PartitionID][]lag.Run{}, map[view.PartitionID][]lag.Run{}
 	for _, o := range plan {
-		if o.Previous < 0 {
-			e.Fresh++
-		}
-		if o.Estimated {
-			e.Skipped = records.Tally{Records: e.Skipped.Records + o.Skipped, AtMost: true}
-			e.Repeated = records.Tally{Records: e.Repeated.Records + o.Repeated, AtMost: true}
+		skippedRuns[o.ID()], repeatedRuns[o.ID()] = o.SkippedRuns, o.RepeatedRuns
+	}
+	skipped := records.CountEach(ctx, client, decoder, skippedRuns)
+	repeated := records.CountEach(ctx, client, decoder, repeatedRuns)
+	effects := make([]Effect, len(plan))
+	for i, o := range plan {
+		switch {
+		case o.Previous < 0:
+			effects[i].Fresh = 1
+		case o.Estimated:
+			effects[i].Skipped = records.Tally{Records: o.Skipped, AtMost: true}
+			effects[i].Repeated = records.Tally{Records: o.Repeated, AtMost: true}
+		default:
+			effects[i] = Effect{Skipped: skipped[o.ID()], Repeated: repeated[o.ID()]}
 		}
 	}
-	return e
+	return effects
 }
 
 // Words completes the sentence "The group will". plural writes a number with its noun.
@@ -62,25 +73,35 @@ func (e Effect) Words(plural func(n int64, noun string) string) string {
 	return strings.Join(parts, " and ")
 }
 
-// MirrorWarnings returns a warning for each mirror that would stop copying offsets of the group. A mirror never
-// replaces an offset that was committed here.
-func MirrorWarnings(ctx context.Context, client *kgo.Client, group string, plan []view.ResetOffset) (warnings []string, err error) {
+// Mirroring is what mirrors have to do with a reset.
+type Mirroring struct {
+	// Warnings names each mirror that would stop copying offsets of the group. A mirror never replaces an offset that
+	// was committed here.
+	Warnings []string
+	// Copied holds the topics in which a mirror may move the group's offsets until the reset.
+	Copied map[string]bool
+}
+
+// AskMirrors finds the mirrors that copy a group's offsets in the topics of a plan.
+func AskMirrors(ctx context.Context, client *kgo.Client, group string, plan []view.ResetOffset) (Mirroring, error) {
 	names := map[string]bool{}
 	for _, o := range plan {
 		names[o.Topic] = true
 	}
 	layout, err := view.AskLayout(ctx, client, slices.Sorted(maps.Keys(names))...)
 	if err != nil {
-		return nil, err
+		return Mirroring{}, err
 	}
 	bySource := mirroredTopics(layout)
 	if len(bySource) == 0 {
-		return nil, nil
+		return Mirroring{}, nil
 	}
 	// The call must go to one broker, and needs the permission to describe the cluster. Without an answer, each warning
 	// names its condition.
 	leader := layout.Topics[0].Partitions[0].Leader
 	known, _ := mirrors.Describe.Do(ctx, client.Broker(int(leader)), mirrors.Query{})
+	var warnings []string
+	copied := map[string]bool{}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
 		topics := strings.Join(bySource[source], ", ")
 		at := slices.IndexFunc(known, func(m mirrors.Status) bool { return m.Source == source })
@@ -91,9 +112,14 @@ func MirrorWarnings(ctx context.Context, client *kgo.Client, group string, plan 
 			warnings = append(warnings, fmt.Sprintf("mirror %s already counts this group as moved; after the reset it copies none of these offsets in %s", source, topics))
 		case copies(known[at], group):
 			warnings = append(warnings, fmt.Sprintf("mirror %s copies this group; its offsets in %s will no longer be copied %s", source, topics, afterReset))
+		default:
+			continue
+		}
+		for _, topic := range bySource[source] {
+			copied[topic] = true
 		}
 	}
-	return warnings, nil
+	return Mirroring{warnings, copied}, nil
 }
 
 const afterReset = "after the reset, nor its settings, and it will count as moved; to keep it following, reset it at the source instead"

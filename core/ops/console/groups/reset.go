@@ -24,12 +24,12 @@ type resetPage struct {
 	Members                      int
 	Share                        bool
 
-	Preview  frame.Table[view.ResetOffset]
-	Plan     string // what the button applies
-	Action   string // the address of the preview
-	Effect   string
-	Warnings []string
-	Clamped  int64
+	Preview frame.Table[view.ResetOffset]
+	Plan    string // what the button applies
+	Action  string // the address of the preview
+	Effect  string
+	Mirrors resets.Mirroring
+	Clamped int64
 }
 
 // openReset returns the page without a preview.
@@ -87,13 +87,18 @@ func (p *resetPage) target(r *frame.Request) (view.ResetTarget, error) {
 	return target, nil
 }
 
+// partitionList returns the words in the field Partitions. Without any, the reset covers all partitions.
+func (p *resetPage) partitionList() []string {
+	return strings.Fields(strings.ReplaceAll(p.Partitions, ",", " "))
+}
+
 func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOffset, error) {
 	target, err := p.target(r)
 	if err != nil {
 		return nil, err
 	}
 	var only []int32
-	for word := range strings.FieldsSeq(strings.ReplaceAll(p.Partitions, ",", " ")) {
+	for _, word := range p.partitionList() {
 		n, err := strconv.ParseUint(word, 10, 31)
 		if err != nil {
 			return nil, fmt.Errorf("the partitions are %q, which is not a list of numbers such as 0, 2", p.Partitions)
@@ -116,23 +121,35 @@ func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOff
 
 // about names what the preview of a plan says. The ends of the partitions are not part of it, so producers may continue.
 func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []view.ResetOffset) (refusal, err error) {
-	if p.Warnings, err = resets.MirrorWarnings(ctx, r.Kafka, p.Group, plan); err != nil {
+	if p.Mirrors, err = resets.AskMirrors(ctx, r.Kafka, p.Group, plan); err != nil {
 		return nil, err
 	}
-	column := func(of func(view.ResetOffset) any) (values []any) {
-		for _, o := range plan {
-			values = append(values, of(o))
-		}
-		return values
-	}
-	return r.About(
+	// A mirror moves the offsets that it copies every few seconds, so a preview that relied on them could never be applied.
+	atRest := slices.DeleteFunc(slices.Clone(plan), func(o view.ResetOffset) bool { return p.Mirrors.Copied[o.Topic] })
+	facts := []frame.Fact{
 		kindFact(p.Share),
-		frame.Fact{Name: "topics", Value: column(func(o view.ResetOffset) any { return o.TopicID }), Otherwise: "a topic was deleted and created again"},
-		frame.Fact{Name: "previous", Value: column(func(o view.ResetOffset) any { return o.Previous }), Otherwise: "the group's offsets have changed"},
-		frame.Fact{Name: "offsets", Value: column(func(o view.ResetOffset) any { return o.Offset }), Otherwise: "the records at a new offset were deleted"},
-		frame.Fact{Name: "effect", Value: column(effectOf), Otherwise: "records that the preview has counted were deleted or finished"},
-		frame.Fact{Name: "mirrors", Value: p.Warnings, Otherwise: "a mirror has begun or ceased to copy the group"},
-	), nil
+		{Name: "topics", Value: column(plan, func(o view.ResetOffset) any { return o.TopicID }), Otherwise: "a topic was deleted and created again"},
+		{Name: "mirrors", Value: p.Mirrors.Warnings, Otherwise: "a mirror has begun or ceased to copy the group"},
+		{Name: "previous", Value: column(atRest, func(o view.ResetOffset) any { return o.Previous }), Otherwise: "the group's offsets have changed"},
+		{Name: "offsets", Value: column(plan, func(o view.ResetOffset) any { return o.Offset }), Otherwise: "the records at a new offset were deleted"},
+		{Name: "effect", Value: column(atRest, effectOf), Otherwise: "records that the preview has counted were deleted or finished"},
+	}
+	// An empty field means "all", which the plan must still cover.
+	if p.Topic == "" {
+		facts = append(facts, frame.Fact{Name: "all-topics", Value: p.Topics, Otherwise: "the group's topics have changed"})
+	}
+	if len(p.partitionList()) == 0 {
+		counts := column(plan, func(o view.ResetOffset) any { return o.Partitions })
+		facts = append(facts, frame.Fact{Name: "all-partitions", Value: counts, Otherwise: "a topic has got more partitions"})
+	}
+	return r.About(facts...), nil
+}
+
+func column(plan []view.ResetOffset, of func(view.ResetOffset) any) (values []any) {
+	for _, o := range plan {
+		values = append(values, of(o))
+	}
+	return values
 }
 
 func effectOf(o view.ResetOffset) any { return [2]int64{o.Skipped, o.Repeated} }
@@ -159,7 +176,7 @@ func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
 		{Title: "Partition", Numeric: true},
 		{Title: offsetTitle(p.Share), Numeric: true, Class: "wide"},
 		{Title: "New offset", Numeric: true},
-		{Title: "Change", Numeric: true},
+		{Title: "Offset change", Numeric: true},
 		{Title: "Lag afterwards", Numeric: true, Class: "wide"},
 	}})
 	return nil
