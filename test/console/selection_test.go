@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -127,6 +128,63 @@ func TestDownloadsHaveWhatTheirRangeNames(t *testing.T) {
 	b.Fill("from", "2021-01-05 23:30") // the form is still there
 	b.Fill("until", "")
 	equal(t, "the last record", b.downloaded(), []string{`{"at":"2021-01-05T23:00:00Z","third":2}`})
+}
+
+//test:long
+func TestADownloadKeepsTheTimesThatItsPageNames(t *testing.T) {
+	c := shared(t)
+	c.hourly(t, "linked")
+	b := visit(t, admin, "topics")
+	b.Zone("Asia/Tokyo")
+	open := func(pairs ...any) { b.Go(frame.Query("topics/linked/records/download?zone=Europe/Berlin", pairs...)) }
+	eight := []string{`{"at":"2021-01-05T08:00:00Z","third":2}`}
+
+	b.Go(frame.Query("topics/linked/search?zone=Europe/Berlin", "where", "at = 2021-01-05 9:00"))
+	b.Follow("Download the matches")
+	equal(t, "the file of a shared search", b.downloaded(), eight)
+	b.Fill("from", "2021-01-05 17:00")
+	equal(t, "the file with a start in the browser's zone", b.downloaded(), eight)
+	b.Fill("where", "at = 2021-01-05 17:00")
+	equal(t, "the file for a condition in the browser's zone", b.downloaded(), eight)
+
+	open("from", "2021-01-05 9:00", "until", "2021-01-05 10:00")
+	equal(t, "the file of a shared range", b.downloaded(), eight)
+
+	open("where", "at = -2h", "now", "2021-01-05T10:00:00Z")
+	equal(t, "the file of an old link", b.downloaded(), eight)
+	b.Fill("from", "-3h")
+	equal(t, "the status for a start that counts from the present", b.Follow("Download"), http.StatusNotFound)
+	b.Fill("from", "")
+	equal(t, "the file of the form that has come back", b.downloaded(), eight)
+	b.Fill("where", "at > -3h")
+	equal(t, "the status for a condition that counts from the present", b.Follow("Download"), http.StatusNotFound)
+}
+
+//test:long
+func TestADownloadHasTheRecordsOfATurnedPage(t *testing.T) {
+	c := shared(t)
+	c.CreateTopic(t, "leaves", 3)
+	c.writeNumbered(t, "leaves", 3, 240)
+	b := visit(t, admin, "topics")
+	for query, turns := range map[string][]string{
+		"from=newest": {"Older"}, "from=newest&partition=1-2": {"Older", "Older", "Newer"}, "from=60": {"Older"},
+	} {
+		b.Go("topics/leaves/records?" + query)
+		for _, turn := range turns {
+			b.Follow(turn)
+		}
+		listed := b.values()
+		b.Follow("Download")
+		equal(t, query, sorted(b.downloaded()), sorted(listed))
+	}
+	b.Check("download-page")
+	b.Follow("Choose a range instead")
+	b.Want("A position is an offset")
+
+	b.Go("topics/leaves/records?from=60")
+	b.Follow("Newer")
+	b.Follow("Download")
+	equal(t, "the range around a later page", sorted(b.downloaded()), sorted(numbered(180, 239)))
 }
 
 //test:long

@@ -71,6 +71,29 @@ func (r *Reader) ScanNewest(ctx context.Context, of Range, size int) (*Scan, err
 	return r.scanBetween(from, to, of.Resume), nil
 }
 
+// Edges returns the narrowest cursors around the records of a page that this reader has read.
+func (r *Reader) Edges(page Page) (from, to Cursor) {
+	from, to = make(Cursor, len(r.Partitions)), make(Cursor, len(r.Partitions))
+	for _, e := range page.Records {
+		i := e.Partition - r.Partitions[0].ID
+		if to[i] == 0 || e.Offset < from[i] {
+			from[i] = e.Offset
+		}
+		to[i] = max(to[i], e.Offset+1)
+	}
+	return from, to
+}
+
+// ScanEdges is like Scan, for what is left between the results of Edges. It skips partitions beyond the cursors.
+func (r *Reader) ScanEdges(from, to Cursor, resume Place) *Scan {
+	low, high := make(Cursor, len(r.Partitions)), make(Cursor, len(r.Partitions))
+	for i := range min(len(from), len(to), len(r.Partitions)) {
+		p := &r.Partitions[i]
+		low[i], high[i] = max(from[i], p.Start), min(to[i], r.end(p))
+	}
+	return r.scanBetween(low, high, resume)
+}
+
 // endOf returns the offsets before which a range ends.
 func (r *Reader) endOf(ctx context.Context, of Range) Cursor {
 	if of.Until != nil {

@@ -3,6 +3,7 @@ package frame
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 	"time"
@@ -15,8 +16,10 @@ import (
 const (
 	// zoneParameter names the browser's zone. page.js adds it to each form that has a field with data-time.
 	zoneParameter = "zone"
-	// NowParameter fixes the moment from which times such as -2h count, where Pin cannot replace them.
-	NowParameter = "now"
+	// nowParameter fixes the moment from which times such as -2h count, where Pin cannot replace them.
+	nowParameter = "now"
+	// These follow the name of a field in the parameters of Carry.
+	shownSuffix, zoneSuffix = "-shown", "-zone"
 )
 
 // times is how a request reads the times that a person has typed.
@@ -39,14 +42,42 @@ func (r *Request) Now() (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	now := r.Clock().Date(time.Now()).Truncate(time.Second)
-	if fixed := r.Value(NowParameter); fixed != "" {
-		if now, err = parse.Time(fixed, now); err != nil {
+	r.times.now = r.Clock().Date(time.Now()).Truncate(time.Second).In(zone)
+	return r.times.now, nil
+}
+
+// NowOf is like Now, for a field whose times Pin cannot replace, such as a condition. It returns the moment of PinNow
+// or Carry, unless the person has edited the field since.
+func (r *Request) NowOf(field string) (time.Time, error) {
+	now, err := r.Now()
+	if err != nil {
+		return time.Time{}, err
+	}
+	zone := now.Location()
+	if shown := r.Value(field + shownSuffix); shown != "" {
+		if shown != r.Value(field) {
+			return now, nil
+		}
+		if zone, err = loadZone(r.Value(field + zoneSuffix)); err != nil {
+			return time.Time{}, err
+		}
+	}
+	if fixed := r.Value(nowParameter); fixed != "" {
+		if now, err = parse.Time(fixed, now.In(zone)); err != nil {
 			return time.Time{}, Errorf(http.StatusUnprocessableEntity, "the address is damaged: %w", err)
 		}
 	}
-	r.times.now = now.In(zone)
-	return r.times.now, nil
+	return now.In(zone), nil
+}
+
+// Carry returns the hidden fields that make a form read a field as this page has, in a browser in any zone. A form
+// needs them if its result cannot name the times that it has used, as a download cannot.
+func (r *Request) Carry(field string) map[string]string {
+	now, err := r.NowOf(field)
+	if err != nil || r.Value(field) == "" {
+		return nil // the page shows the error
+	}
+	return map[string]string{field + shownSuffix: r.Value(field), field + zoneSuffix: now.Location().String(), nowParameter: now.Format(time.RFC3339)}
 }
 
 // loadZone reads a name such as Europe/Berlin, or the offset that a browser reports for a zone without a name. An
@@ -108,11 +139,18 @@ func (r *Request) UsesTime(label string, at time.Time) {
 	r.times.used = append(r.times.used, usedTime{label, text})
 }
 
-// PinNow adds the result of Now to the page's address.
-func (r *Request) PinNow() { r.Pin(NowParameter, r.times.now.Format(time.RFC3339)) }
+// PinNow adds the result of NowOf to the page's address.
+func (r *Request) PinNow(now time.Time) { r.Pin(nowParameter, now.Format(time.RFC3339)) }
 
 // Pin changes parameters of the page's address, as in Query: in Self, and in the browser's address bar.
 func (r *Request) Pin(pairs ...any) { r.times.pinned = append(r.times.pinned, pairs...) }
+
+// Pinned is like Value, for a parameter that Pin may have changed.
+func (r *Request) Pinned(name string) string {
+	_, query, _ := strings.Cut(r.Self(), "?")
+	values, _ := url.ParseQuery(query) // Self has encoded it
+	return strings.TrimSpace(values.Get(name))
+}
 
 // Beside returns the address of another page with this page's parameters, changed as in Query.
 func (r *Request) Beside(path string, pairs ...any) string {

@@ -60,8 +60,25 @@ func (s *section) browse(ctx context.Context, r *frame.Request) error {
 	data.show(r, found)
 	data.describe(r, reader, found)
 	p := page(r, "browse", data, nil)
-	p.Actions = []frame.Link{{Text: "Download", URL: beside(r, "records", "download")}}
+	p.Actions = []frame.Link{{Text: "Download", URL: data.download(ctx, r, reader, found)}}
 	return r.Render(p)
+}
+
+// download returns the address of the form for a file with the listed records. That is the form for the chosen range,
+// unless the person has turned the page out of it.
+func (p *browsePage) download(ctx context.Context, r *frame.Request, reader *records.Reader, found records.Page) string {
+	address := beside(r, "records", "download")
+	turned := r.Value("before") != "" || r.Value("after") != ""
+	if !turned || p.From == "" {
+		return address
+	}
+	start := reader.Locate(ctx, p.of.From)
+	isEarlier := func(e records.Excerpt) bool { return e.Offset < start[e.Partition-reader.Partitions[0].ID] }
+	if !slices.ContainsFunc(found.Records, isEarlier) {
+		return address
+	}
+	from, to := reader.Edges(found)
+	return frame.Query(address, "from", "", "until", "", pageFromParameter, from, pageToParameter, to)
 }
 
 // position returns where the page begins: at the edge of another page, at the position that was typed, or at the end.

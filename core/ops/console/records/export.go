@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,15 +14,24 @@ import (
 	"github.com/quorate/quorate/core/view/records"
 )
 
+// These parameters limit a download to the records of a list's page. They are the cursors of Reader.Edges.
+const pageFromParameter, pageToParameter = "page-from", "page-to"
+
 // exportForm is the data of the template "export".
 type exportForm struct {
 	selection
-	Limit, Newest int64
-	Now           string // keeps a time such as -2h in the condition where the search had it
+	Limit, Newest    int64
+	Carried          map[string]string // hidden fields for the times in the condition
+	PageFrom, PageTo string
 }
 
+// exportPage returns the form. Fields that the person leaves alone keep the times that the page names.
 func exportPage(r *frame.Request, chosen selection, problem error) frame.Page {
-	return page(r, "export", exportForm{chosen, exportBytes, pageRecords, r.Value(frame.NowParameter)}, problem)
+	chosen.From, chosen.Until = r.Pinned("from"), r.Pinned("until")
+	return page(r, "export", exportForm{
+		selection: chosen, Limit: exportBytes, Newest: pageRecords, Carried: r.Carry("where"),
+		PageFrom: r.Value(pageFromParameter), PageTo: r.Value(pageToParameter),
+	}, problem)
 }
 
 func (s *section) showExport(ctx context.Context, r *frame.Request) error {
@@ -107,9 +117,18 @@ func (s *section) openExport(ctx context.Context, r *frame.Request, chosen selec
 	if err := chosen.checkOffsets(reader); err != nil {
 		return nil, nil, err
 	}
-	switch {
-	case chosen.Searches():
+	if chosen.Searches() {
 		s.decode(reader, chosen.As)
+	}
+	switch {
+	case r.Value(pageToParameter) != "":
+		from, fromErr := records.ParseCursor(r.Value(pageFromParameter))
+		to, toErr := records.ParseCursor(r.Value(pageToParameter))
+		if err := cmp.Or(fromErr, toErr); err != nil {
+			return nil, nil, invalid("the address is damaged: %w", err)
+		}
+		return reader, reader.ScanEdges(from, to, chosen.of.Resume), nil
+	case chosen.Searches():
 		return reader, reader.Scan(ctx, chosen.searchRange()), nil
 	case chosen.of.From.IsLatest():
 		scan, err := reader.ScanNewest(ctx, chosen.of, pageRecords)

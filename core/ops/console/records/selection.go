@@ -67,9 +67,9 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 // Searches reports whether only some records of the range are selected.
 func (s selection) Searches() bool { return s.Query.Text != "" || s.Query.Where != "" }
 
-// compile reads the times in a condition as those of From and Until.
+// compile names the times in a condition on the page, and keeps their meaning in its address.
 func compile(r *frame.Request, q records.Query) (matcher *records.Matcher, err error) {
-	if q.Now, err = r.Now(); err != nil {
+	if q.Now, err = r.NowOf("where"); err != nil {
 		return nil, err
 	}
 	if matcher, err = q.Compile(); err != nil {
@@ -81,7 +81,7 @@ func compile(r *frame.Request, q records.Query) (matcher *records.Matcher, err e
 	later := q
 	later.Now = q.Now.Add(time.Hour)
 	if other, err := later.Compile(); err == nil && !slices.EqualFunc(other.Times(), matcher.Times(), time.Time.Equal) {
-		r.PinNow() // the condition has a time such as -2h
+		r.PinNow(q.Now) // the condition has a time such as -2h
 	}
 	return matcher, nil
 }
