@@ -373,14 +373,45 @@ func TestEveryForm(t *testing.T) {
 		})
 		t.Run(name+"/changed", func(t *testing.T) {
 			b, s := open(t, "changed")
+			shown := s.state()
 			f.meanwhile(s)
-			before := c.changesMade(t)
+			changed, before := s.state(), c.changesMade(t)
+			// No request shows that a user was replaced by one with the same password.
+			if slices.Equal(changed, shown) && !strings.HasPrefix(f.route, "/access/users/") {
+				t.Fatalf("the state does not show what has changed: %q", shown)
+			}
 			equal(t, "the status", b.Follow(f.button), f.status)
 			b.Want(f.refusal)
 			c.wantChanges(t, before)
+			equal(t, "the subject after the refusal", s.state(), changed)
 		})
 	}
 	t.Run("login", func(t *testing.T) { submitLogins(subject{c, t, "hasty"}) })
+}
+
+//test:long
+func TestARecordCanBeSentAgainAfterAFailedLookup(t *testing.T) {
+	s := subject{shared(t), t, "flicker"}
+	s.CreateTopic(t, s.name, 1)
+	s.user()
+	s.allow(kadm.OpWrite)
+	b := visit(t, s.name, "topics/flicker/produce")
+	failOnce := func() {
+		b.Fill("value", "kept")
+		_, err := s.Admin.DeleteACLs(step(t), s.rule(kadm.OpWrite))
+		must.NoError(t, err)
+		s.awaitMetadata(t)
+		equal(t, "the status of the failed lookup", b.Follow("Write the record"), http.StatusForbidden)
+		s.allow(kadm.OpWrite)
+	}
+	failOnce()
+	equal(t, "the status of the retry", b.Follow("Write the record"), http.StatusOK)
+	b.Want("at offset 0 of partition 0")
+
+	failOnce()
+	s.replaceTopic()
+	equal(t, "the status of a retry in another topic", b.Follow("Write the record"), http.StatusConflict)
+	b.Want(replaced)
 }
 
 func submitLogins(s subject) {

@@ -2,6 +2,7 @@ package frame
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -26,7 +27,7 @@ func (f Fact) field() string { return "seen-" + f.Name }
 // An error means that the submitted form must change nothing: a fact has changed, or the form was sent before. The
 // handler then shows the form again, with the error as the Page's Problem.
 func (r *Request) About(facts ...Fact) error {
-	r.facts, r.described = facts, true
+	r.facts, r.kept, r.described = facts, nil, true
 	if r.refusal != nil {
 		return r.refusal
 	}
@@ -36,6 +37,19 @@ func (r *Request) About(facts ...Fact) error {
 		}
 	}
 	return nil
+}
+
+// AboutAsBefore takes the place of About when a form was submitted, but its subject could not be looked up. The form
+// that is shown again relies on the same facts as the submitted one. The handler must change nothing. An error is a
+// refusal that does not depend on the facts.
+func (r *Request) AboutAsBefore() error {
+	r.facts, r.kept, r.described = nil, url.Values{}, true
+	// The hashes of another run match no fact, and its form is refused anyway.
+	if r.console.forms.identify(r.HTTP).serial != 0 {
+		maps.Copy(r.kept, r.HTTP.PostForm)
+		maps.DeleteFunc(r.kept, func(name string, _ []string) bool { return !isSeal(name) || name == formField })
+	}
+	return r.refusal
 }
 
 // Submitted reports whether the request submits a form, as opposed to asking for it.
@@ -67,6 +81,7 @@ func (r *Request) seal(body []byte) ([]byte, error) {
 			return nil, errors.New("the page has a form, but its handler has not called About")
 		}
 		fields := url.Values{formField: {r.console.forms.issue()}}
+		maps.Copy(fields, r.kept)
 		for _, f := range r.facts {
 			fields.Set(f.field(), r.console.forms.digest(f))
 		}

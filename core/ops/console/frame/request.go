@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -46,7 +47,8 @@ type Request struct {
 
 	described bool // About was called
 	facts     []Fact
-	refusal   error // why a submitted form must change nothing, whatever its facts
+	kept      url.Values // the hashes that AboutAsBefore passes on
+	refusal   error      // why a submitted form must change nothing, whatever its facts
 	times     times
 
 	mu      sync.Mutex

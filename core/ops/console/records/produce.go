@@ -143,7 +143,7 @@ func offerProduce(ctx context.Context, r *frame.Request, f produceForm) error {
 func lookUpWritable(ctx context.Context, r *frame.Request, name string) (topic frame.Fact, refusal, err error) {
 	layout, err := view.AskLayout(ctx, r.Local(), name)
 	if err != nil {
-		return frame.TopicFact(name, [16]byte{}), nil, err // no topic has that id
+		return frame.Fact{}, nil, err
 	}
 	refusal = cmp.Or(r.Require(acl.Write, acl.Resource{Type: acl.Topic, Name: name}), frame.CheckWritable(name, layout.Replication.Topics[name].Mirror))
 	return frame.TopicFact(name, layout.Topics[0].TopicID), refusal, nil
@@ -153,7 +153,10 @@ func produce(ctx context.Context, r *frame.Request) error {
 	f := readProduceForm(r.Name("topic"), r.HTTP.PostForm)
 	topic, refusal, err := lookUpWritable(ctx, r, f.Topic)
 	// Whatever is wrong, the form comes back with what was typed.
-	if err := cmp.Or(err, refusal, r.About(topic)); err != nil {
+	if err != nil {
+		return r.Render(page(r, "produce", f, cmp.Or(r.AboutAsBefore(), err)))
+	}
+	if err := cmp.Or(refusal, r.About(topic)); err != nil {
 		return r.Render(page(r, "produce", f, err))
 	}
 	var at records.Place
