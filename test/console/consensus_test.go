@@ -136,8 +136,9 @@ func TestConsensusAsItHappens(t *testing.T) {
 	b.Go("consensus")
 	b.Reload(fmt.Sprintf("works without node %d, but would stop", leader.ID))
 	b.Reload("elected ")
+	b.Reload(fmt.Sprintf("%d down", leader.ID))
 	b.Click("#earlier-events summary")
-	b.Want("2 of 3", "unreachable", "leads the metadata log hashicorp-raft, term")
+	b.Want("2 of 3", "leads the metadata log hashicorp-raft, term")
 	b.Check("consensus-node-down")
 
 	_, err = leader.Others()[1].Freeze()

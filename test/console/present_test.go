@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -115,4 +116,18 @@ func TestMainColumnsFitAPhone(t *testing.T) {
 	b.Want("User checkout Client id any producer_byte_rate 10 MiB/s")
 	b.Go("access/acls")
 	b.Want("User:viewer allow read topic orders from host any")
+}
+
+//test:long
+func TestAnUnchangedPartIsNeitherPausedNorReplaced(t *testing.T) {
+	b := visit(t, admin, "topics")
+	b.Go("topics/orders")
+	eval[chromedp.Void](b, `() => {
+  window.part = document.getElementById("topic-id");
+  getSelection().selectAllChildren(window.part);
+  document.body.dataset.hurry = "";
+}`)
+	// The second update begins only after the page has dealt with the first.
+	b.awaitPage("two updates", `performance.getEntriesByName(location.href, "resource").length >= 2`)
+	equal(t, "the part is as it was", eval[bool](b, `() => window.part.isConnected && !window.part.querySelector(".paused")`), true)
 }

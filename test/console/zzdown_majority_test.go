@@ -40,7 +40,13 @@ func TestTwoOfThreeNodesKilled(t *testing.T) {
 	selecting, tabbing := visit(t, admin, ""), visit(t, admin, "")
 	selecting.Reload("The cluster is healthy")
 	tabbing.Reload("Brokers 3 all up")
-	eval[chromedp.Void](selecting, `() => getSelection().selectAllChildren(document.querySelector("#health h2"))`)
+	eval[chromedp.Void](selecting, `() => {
+  getSelection().selectAllChildren(document.querySelector("#health h2"));
+  // A pause ends by itself, and a slow test may look only afterwards.
+  new MutationObserver(() => {
+    if (document.querySelector("#health .paused")) window.buttonInPause ??= document.getElementById("live").textContent;
+  }).observe(document.body, { childList: true, subtree: true });
+}`)
 	eval[chromedp.Void](tabbing, `() => document.querySelector("#brokers tbody a").focus()`)
 	tabbing.Press(kb.Tab)
 	must.NoError(t, c.Node(2).End())
@@ -53,8 +59,8 @@ func TestTwoOfThreeNodesKilled(t *testing.T) {
 
 	t.Run("paused parts say so and resume", func(t *testing.T) {
 		selecting, tabbing := selecting.In(t), tabbing.In(t)
-		selecting.awaitElement("#health .paused")
-		equal(t, "the button", selecting.Texts("#live"), []string{"Partly paused"})
+		selecting.awaitPage("a pause", `window.buttonInPause !== undefined`)
+		equal(t, "the button", eval[string](selecting, `() => window.buttonInPause`), "Partly paused")
 		selecting.Screenshot("paused")
 		selecting.Await("The cluster has no leader")
 		tabbing.Await("2 down")
@@ -71,11 +77,16 @@ func TestTwoOfThreeNodesKilled(t *testing.T) {
 		b.Want("orders 6 not known")
 		b.WantNot("in sync")
 		b.Go("topics/orders")
-		b.Want("2 no answer")
+		b.Reload("2 down")
+		b.WantNot("2 no answer")
+		b.Go("consensus")
+		b.Reload("2 down")
 
 		b = visit(t, viewer, "brokers/2")
 		b.Reload("State no answer")
 		b.Go("")
+		b.Reload("2 no answer")
+		b.Go("topics/orders")
 		b.Reload("2 no answer")
 	})
 	t.Run("could not ask is not none", func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/replication"
@@ -39,16 +40,16 @@ func TestDescribeLog(t *testing.T) {
 		{"a follower is down", func(n nodes) nodes {
 			n[2].Err = down
 			return n
-		}, "follower 0, leader 0, unreachable 3", "works without node 3, but would stop"},
-		{"a voter has never registered", func(n nodes) nodes { return n[:2] }, "follower 0, leader 0, unreachable 3", "without node 3"},
+		}, "follower 0, leader 0, down 3", "works without node 3, but would stop"},
+		{"a voter has never registered", func(n nodes) nodes { return n[:2] }, "follower 0, leader 0, not registered 3", "without node 3"},
 		{"the leader is down", func(n nodes) nodes {
 			n[1].Err = down
 			return n
-		}, "follower 0, unreachable -1, follower 5", "has no leader"},
+		}, "follower 0, down -1, follower 5", "has no leader"},
 		{"no majority", func(n nodes) nodes {
 			n[1].Err, n[2].Value.Log.Error, n[2].Value.Log.Plugin.State = down, "unavailable", "backoff"
 			return n
-		}, "follower 0, unreachable -1, plugin backoff 5", "no majority without nodes 2,3"},
+		}, "follower 0, down -1, plugin backoff 5", "no majority without nodes 2,3"},
 		{"a deposed leader does not know it", func(n nodes) nodes {
 			n[0].Value.Log.Replica.Role, n[0].Value.Log.Replica.Term = "leader-ready", 3
 			return n
@@ -63,7 +64,11 @@ func TestDescribeLog(t *testing.T) {
 		}, "plugin backoff -1", "No replica"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v := describeLog(tt.change(healthy()), nil)
+			all, silent := tt.change(healthy()), absences{}
+			for _, id := range all.silent() {
+				silent[id] = frame.BrokerState{Tone: "bad", Text: "down"}
+			}
+			v := describeLog(all, silent, nil)
 			var rows []string
 			for _, r := range v.Replicas {
 				rows = append(rows, fmt.Sprint(r.Role.Text, " ", r.Lag))
@@ -105,19 +110,23 @@ func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 	view(2, 7, 2, 2, 2048)
 	view(3, 7, 2, 2, 1)
 	view(2, 8, 1, 2, 0) // carries only hidden topics
-	rows := describeLoglets(all, replication.Report{Loglets: []replication.Loglet{stale}})
+	rows := describeLoglets(all, nil, replication.Report{Loglets: []replication.Loglet{stale}})
 	if want := "[{1 {in sync } } {2 {leader ok} } {3 {out of sync warn} 2 KiB}]"; len(rows) != 1 || rows[0].Term != 2 || fmt.Sprint(rows[0].Replicas) != want {
 		t.Errorf("got %+v, want one with %s", rows, want)
+	}
+	rows = describeLoglets(all, absences{1: {Tone: "bad", Text: "cut off"}}, replication.Report{Loglets: []replication.Loglet{stale}})
+	if got := rows[0].Replicas[0].State; got != (badge{"cut off", "bad"}) {
+		t.Errorf("a member on a silent node: got %+v", got)
 	}
 }
 
 func TestALogThatCommitsNothingIsAProblem(t *testing.T) {
 	all := healthy()
 	all[0].Value.Log.Logs = commits.Logs{Metadata: commits.NoCommits, Loglets: map[uint64]commits.State{2: commits.NoCommits}}
-	if got := describeLog(all, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
+	if got := describeLog(all, nil, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
 		t.Errorf("the metadata log: got %+v", got)
 	}
-	if got := describeLoglets(all, replication.Report{Loglets: []replication.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
+	if got := describeLoglets(all, nil, replication.Report{Loglets: []replication.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
 		t.Errorf("the loglet: got %+v", got)
 	}
 }

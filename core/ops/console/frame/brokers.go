@@ -50,3 +50,26 @@ func (r *Request) StateOf(b view.Broker, report health.Report) BrokerState {
 	}
 	return BrokerState{"ok", "up", false}
 }
+
+// StatesOfSilent returns the states of brokers that have just failed to answer a page. A page that needs the health for
+// nothing else thus checks it only in an outage.
+func (r *Request) StatesOfSilent(ctx context.Context, ids []int32) map[int32]BrokerState {
+	if len(ids) == 0 {
+		return nil
+	}
+	var brokers []view.Broker
+	var report health.Report
+	r.Gather(ctx, r.Health(&report), Part{What: "Brokers", Ask: func(ctx context.Context) (err error) {
+		brokers, _, err = view.RegisteredBrokers(ctx, r.Local())
+		return err
+	}})
+	states := map[int32]BrokerState{}
+	for _, id := range ids {
+		fenced := slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == id && b.Fenced })
+		states[id] = r.StateOf(view.Broker{ID: id, Fenced: fenced}, report)
+		if states[id].Tone == "ok" { // it has answered only the later question
+			states[id] = BrokerState{"bad", "no answer", true}
+		}
+	}
+	return states
+}

@@ -38,16 +38,22 @@ func (t topic) ends() (ends records.Cursor) {
 	return ends
 }
 
+// silentInSync returns the brokers with an in-sync replica that have not answered.
+func (t topic) silentInSync(seen traffic) (ids []int32) {
+	for id := range seen.silent {
+		if slices.ContainsFunc(t.Rows, func(p partition) bool { return p.Leader == id || p.InSync(id) }) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // partition is a row of a topic's page.
 type partition struct {
 	kmsg.MetadataResponseTopicPartition
 	replication.State
 	Start, End, Size int64 // -1 if it is not known
-	seen             *traffic
 }
-
-// Silent reports whether a broker has not answered.
-func (p partition) Silent(broker int32) bool { return p.seen.silent[broker] }
 
 // Records returns the distance between the partition's offsets.
 func (p partition) Records() int64 { return p.End - p.Start }
@@ -79,7 +85,7 @@ func load(ctx context.Context, r *frame.Request, seen *traffic, parts ...frame.P
 	t := topic{summary: summarize(own, layout, storage, *seen), Tiers: tiered, id: own.TopicID}
 	for _, p := range own.Partitions {
 		id := view.PartitionID{Topic: name, Partition: p.Partition}
-		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1, seen: seen}
+		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1}
 		if size, ok := storage.Sizes[id]; ok {
 			row.Size = size
 		}
@@ -100,6 +106,8 @@ type topicPage struct {
 	topic
 	Table  frame.Table[partition]
 	Charts []frame.Chart
+	// Silent has the brokers that the metadata calls in sync, but that have not answered.
+	Silent map[int32]frame.BrokerState
 
 	MayRead, MayDescribeCluster bool
 }
@@ -111,6 +119,7 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	data := topicPage{topic: t, Charts: frame.TrafficCharts(p.past.TopicThroughput(r.Identity(), t.Name)), MayRead: r.May(acl.Read, resource(t.Name))}
+	data.Silent = r.StatesOfSilent(ctx, t.silentInSync(seen))
 	data.MayDescribeCluster = r.May(acl.Describe, acl.TheCluster)
 	data.Table = frame.NewTable(r, t.Rows, frame.TableSpec[partition]{Noun: "partition", Sort: "partition", Columns: append([]frame.Column[partition]{
 		{Title: "Partition", Key: "partition", Compare: frame.By(func(p partition) int32 { return p.Partition })},

@@ -10,7 +10,10 @@ const longestPause = 15_000;
 
 /** @typedef {{ fresh: Element, since: number, shows: Date }} Pause */
 
-/** @param {(root: ParentNode) => void} enhance is called for each new element */
+/**
+ * Starts the updates. Call it before a script changes the page, which it compares with later ones.
+ * @param {(root: ParentNode) => void} enhance is called for each new element
+ */
 export function keepLive(enhance) {
   const button = document.getElementById("live");
   const stale = document.getElementById("stale");
@@ -23,7 +26,7 @@ export function keepLive(enhance) {
   /** @type {Map<string, Pause>} The elements that wait for the reader, by id. */
   const pauses = new Map();
   /** @type {Map<string, string>} The HTML that each element was made from, by id. */
-  const sources = new Map();
+  const sources = new Map([...document.querySelectorAll("[data-live][id]")].map((element) => [element.id, element.outerHTML]));
 
   /** @param {Document} page */
   const receive = (page) => {

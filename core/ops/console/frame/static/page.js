@@ -65,5 +65,5 @@ for (const link of document.querySelectorAll("nav [aria-current]")) {
   if (bar) bar.scrollLeft = link.getBoundingClientRect().right - bar.getBoundingClientRect().right + 32;
 }
 
-enhance();
 keepLive(enhance);
+enhance();
