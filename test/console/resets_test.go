@@ -47,7 +47,7 @@ func TestResetAfterATrim(t *testing.T) {
 	c.writeNumbered(t, "trimmed", 1, 84)
 	c.commit(t, "laggard", "trimmed", 5)
 	b := visit(t, admin, "groups/laggard/reset?to=10")
-	b.Want("Offset change", "The table counts offsets", "skip 5 records")
+	b.Want("The table counts offsets", "skip 5 records")
 	c.trim(t, "trimmed", 7)
 	equal(t, "the status for another count", b.Follow("Reset 1 offset"), http.StatusConflict)
 	b.Want("skip 3 records")

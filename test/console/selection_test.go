@@ -150,7 +150,7 @@ func TestADownloadKeepsTheTimesThatItsPageNames(t *testing.T) {
 	open("from", "2021-01-05 9:00", "until", "2021-01-05 10:00")
 	equal(t, "the file of a shared range", b.downloaded(), eight)
 
-	open("where", "at = -2h", "now", "2021-01-05T10:00:00Z")
+	open("where", "at >= -2h and at < -1h", "now", "2021-01-05T10:00:00Z")
 	equal(t, "the file of an old link", b.downloaded(), eight)
 	b.Fill("from", "-3h")
 	equal(t, "the status for a start that counts from the present", b.Follow("Download"), http.StatusNotFound)

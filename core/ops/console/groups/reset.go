@@ -176,7 +176,7 @@ func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
 		{Title: "Partition", Numeric: true},
 		{Title: offsetTitle(p.Share), Numeric: true, Class: "wide"},
 		{Title: "New offset", Numeric: true},
-		{Title: "Offset change", Numeric: true},
+		{Title: "Change", Numeric: true},
 		{Title: "Lag afterwards", Numeric: true, Class: "wide"},
 	}})
 	return nil
