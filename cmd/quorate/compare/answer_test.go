@@ -72,10 +72,15 @@ func answerOf(t *testing.T, r *Result) string {
 	return printed(t, func(w io.Writer) error { return r.printAnswer(w, r.answer(judge(r))) })
 }
 
-// readResult reads one of the results that the manual shows.
-func readResult(t *testing.T, name string) *Result {
+// Saved results: a run of the default questions, and the one that the manual shows.
+const (
+	focusedResult  = "../../../test/compare/testdata/focused.json"
+	backendsResult = "../../../docs/results/backends.json"
+)
+
+func readResult(t *testing.T, path string) *Result {
 	t.Helper()
-	r, err := Read("../../../docs/results/" + name + ".json")
+	r, err := Read(path)
 	must.NoError(t, err)
 	return r
 }
@@ -140,7 +145,7 @@ func TestAnswerFitsOnAScreen(t *testing.T) {
 		}
 		return 1
 	})
-	for name, r := range map[string]*Result{"the default run": readResult(t, "example"), "every question": everything} {
+	for name, r := range map[string]*Result{"the default run": readResult(t, focusedResult), "every question": everything} {
 		var text strings.Builder
 		must.NoError(t, r.printAnswer(&text, r.answer(judge(r))))
 		if lines := strings.Count(text.String(), "\n"); lines > 30 {
@@ -180,7 +185,7 @@ func TestSwappingChangesNoConclusion(t *testing.T) {
 		slices.Sort(out)
 		return out
 	}
-	runs := []*Result{readResult(t, "example"), readResult(t, "backends")}
+	runs := []*Result{readResult(t, focusedResult), readResult(t, backendsResult)}
 	random := rand.New(rand.NewPCG(1, 2))
 	for n := range 50 {
 		runs = append(runs, named(focusedRun(random, 3+n%8, stalls, 1+float64(n)/50)))

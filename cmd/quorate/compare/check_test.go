@@ -154,7 +154,7 @@ func resampled(random *rand.Rand, rounds map[string][][2]float64, slower float64
 // The manual promises these rates. test/compare has the same test on real processes, which takes hours.
 func TestCheckOnResampledRuns(t *testing.T) {
 	const runs = 100
-	for _, name := range []string{"example", "backends"} {
+	for _, name := range []string{focusedResult, backendsResult} {
 		from := readResult(t, name)
 		for first := 0; first+1 < len(from.Contenders); first += 2 {
 			random, rounds := rand.New(rand.NewPCG(1, 2)), noiseOf(from, first, first+1)
