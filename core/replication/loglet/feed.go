@@ -92,6 +92,16 @@ type lender interface {
 	SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
 }
 
+// A borrower is a Backend that subscribes without copying, if it is a lender.
+type borrower struct{ Backend }
+
+func (b borrower) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	if l, ok := b.Backend.(lender); ok {
+		return l.SubscribeSharing(ctx, g, from, handle)
+	}
+	return b.Backend.Subscribe(ctx, g, from, handle)
+}
+
 // damaged marks an error that retrying cannot fix.
 type damaged struct{ error }
 
@@ -131,12 +141,10 @@ func (f *feed) follow(ctx context.Context, running *Backend) error {
 	if err != nil {
 		return err
 	}
-	subscribe := backend.Subscribe
-	if b, ok := backend.(lender); ok {
-		subscribe = b.SubscribeSharing
-	}
+	reader := borrower{backend}
+	subscribe := reader.Subscribe
 	if onStore(backend) {
-		guarded := f.guard.Wrap(backend)
+		guarded := f.guard.Wrap(reader)
 		defer keepGuarding(ctx, guarded)()
 		subscribe = guarded.Subscribe
 	}

@@ -2,13 +2,16 @@ package loglet
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -63,6 +66,28 @@ func TestFeedRetriesAndLogsOnce(t *testing.T) {
 			b.pass(reopenPause)
 			equal(b, "leader", b.view(1).Leader, 2)
 		})
+	}
+}
+
+// lendingStore is a store that can deliver without copying.
+type lendingStore struct{ storedLog }
+
+var errLent = errors.New("subscribed without copying")
+
+func (*lendingStore) SubscribeSharing(context.Context, consensus.GroupID, uint64, func(consensus.Batch) error) error {
+	return errLent
+}
+
+func TestGuardedStoreIsReadWithoutCopying(t *testing.T) {
+	var backend Backend = &lendingStore{storedLog{follows: true, entries: make([]consensus.Entry, 2), readErr: io.EOF}}
+	f := feed{
+		guard:  majority.NewWitness(majority.Config{}, slog.New(slog.DiscardHandler)).Guard(theLoglet, nil),
+		loglet: func() (*metadata.Image, *metadata.Loglet) { return nil, &metadata.Loglet{ID: theLoglet} },
+		out:    make(chan delivery, 2),
+		next:   1,
+	}
+	if err := f.follow(t.Context(), &backend); !errors.Is(err, errLent) {
+		t.Errorf("got %v, want %v", err, errLent)
 	}
 }
 
