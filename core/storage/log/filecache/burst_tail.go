@@ -1,6 +1,7 @@
 package filecache
 
 import (
+	"context"
 	"math"
 	"sort"
 	"sync"
@@ -167,16 +168,30 @@ func (b *burstTail) write(f disk.File, unit int64) error {
 	}
 	blocksFrom := min(to, (from+disk.BlockSize-1)&^(disk.BlockSize-1))
 	blocksTo := max(blocksFrom, to&^(disk.BlockSize-1))
-	direct := func(pieces [][]byte, at int64) (int64, error) { return b.direct.WritevAt(f, pieces, at) }
-	for _, upTo := range [...]int64{blocksFrom, blocksTo, to} {
-		if err := b.writeUpTo(upTo, direct); err != nil {
+	if err := b.writeUpTo(blocksFrom, f.WritevAt); err != nil {
+		return err
+	}
+	for at := blocksFrom; at < blocksTo; at += maxDirectWrite {
+		if err := b.writeDirectly(f, at, min(at+maxDirectWrite, blocksTo)); err != nil {
 			return err
 		}
+	}
+	if err := b.writeUpTo(to, f.WritevAt); err != nil {
+		return err
 	}
 	if !b.keepsDescriptor {
 		b.direct.Close()
 	}
 	return nil
+}
+
+// writeDirectly writes the next whole blocks, once the disk's queue is short enough. The caller holds writing.
+func (b *burstTail) writeDirectly(f disk.File, from, to int64) error {
+	if err := b.pool.inFlight.Acquire(context.Background(), to-from); err != nil {
+		return err
+	}
+	defer b.pool.inFlight.Release(to - from)
+	return b.writeUpTo(to, func(pieces [][]byte, at int64) (int64, error) { return b.direct.WritevAt(f, pieces, at) })
 }
 
 // writeUpTo makes one write, and gives back the buffers that it completes. The caller holds writing.

@@ -10,9 +10,12 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
@@ -99,6 +102,54 @@ func TestWhatEachCallWritesFromThePool(t *testing.T) {
 			}
 		})
 	}
+}
+
+// queueingFile is a file whose writes take a while. It measures how many bytes are being written to all such files at once.
+type queueingFile struct {
+	disk.File
+	queue *diskQueue
+}
+
+type diskQueue struct {
+	mu            sync.Mutex
+	bytes, atMost int
+}
+
+func (q *diskQueue) add(bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.bytes += bytes
+	q.atMost = max(q.atMost, q.bytes)
+}
+
+func (f queueingFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
+	size := len(slices.Concat(pieces...))
+	f.queue.add(size)
+	defer f.queue.add(-size)
+	time.Sleep(time.Millisecond)
+	return f.File.WritevAt(pieces, at)
+}
+
+func TestDirectWritesKeepTheDisksQueueShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const files, size = 4, 2*maxInFlight + disk.BlockSize
+		fsys, c := disktest.New(), NewWithPool(files, 2*files*size)
+		var queue diskQueue
+		var syncs sync.WaitGroup
+		for i := range files {
+			p := inBurst(t, c.LazyCreate(fsys, fmt.Sprint("/", i)))
+			p.add(size)
+			p.handle.Load().file = queueingFile{p.stored, &queue}
+			syncs.Go(func() {
+				check(t, p.SyncBlocks())
+				p.expect(0)
+			})
+		}
+		syncs.Wait()
+		if queue.atMost != maxInFlight {
+			t.Errorf("up to %d bytes were being written at once, want %d", queue.atMost, maxInFlight)
+		}
+	})
 }
 
 func TestSendfileIsRefusedForBytesThatOnlyThePoolHas(t *testing.T) {

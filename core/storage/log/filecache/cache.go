@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -40,7 +42,10 @@ func New(limit int) *Cache { return NewWithPool(limit, 0) }
 // NewWithPool is like New, with a pool of up to poolBytes for bursts. The descriptors that are kept for direct writes add at
 // most a sixteenth to the limit.
 func NewWithPool(limit int, poolBytes int64) *Cache {
-	return &Cache{limit: max(1, limit), pool: pool{size: int(poolBytes / MaxTail), descriptors: limit / 16}}
+	return &Cache{
+		limit: max(1, limit),
+		pool:  pool{size: int(poolBytes / MaxTail), descriptors: limit / 16, inFlight: semaphore.NewWeighted(maxInFlight)},
+	}
 }
 
 // Stats holds a cache's counters.

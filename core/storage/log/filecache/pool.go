@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/consensus/sdk/hugepage"
@@ -15,6 +16,10 @@ const (
 	regionBytes = 16 << 20
 	// maxBusy bounds the bytes that have no space on the disk yet, whatever the pool's size.
 	maxBusy = 256 << 20 / MaxTail
+	// maxInFlight bounds the bytes of all direct writes in progress. A sync of the commit log queues behind them at the disk.
+	maxInFlight = 2 << 20
+	// maxDirectWrite lets two writes overlap, so that the disk is never idle.
+	maxDirectWrite = maxInFlight / 2
 	// poolIdleTime is how long a pool keeps its memory after a burst.
 	poolIdleTime = time.Minute
 )
@@ -22,7 +27,8 @@ const (
 // A pool holds the buffers of all files during a burst. A buffer is busy until its bytes are written. It is then free,
 // or kept for readers until a newer one needs the room.
 type pool struct {
-	size int // in buffers
+	size     int                 // in buffers
+	inFlight *semaphore.Weighted // the bytes that are being written directly
 
 	mu          sync.Mutex
 	descriptors int // how many more files may keep their descriptor for direct writes
