@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/kafka/api"
 	"github.com/quorate/quorate/core/kafka/door"
 	"github.com/quorate/quorate/core/kafka/server"
@@ -435,7 +436,7 @@ func (b *Broker) led(context.Context) error {
 func (b *Broker) stable(context.Context) error {
 	switch h := b.consensus.Health(); {
 	case h.CrashLoop:
-		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s; %s", h.LastExit, causes.LeaveAdvice)
+		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s; %s", h.LastExit, humanize.LeaveAdvice)
 	case h.StoreProblem != "":
 		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, causes.StoreAdvice(h.StoreProblemKind))
 	}

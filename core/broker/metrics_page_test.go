@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 const metricsPage = "../../docs/operations/metrics.md"
@@ -109,7 +109,7 @@ func TestABackendThatOnlyElects(t *testing.T) {
 	t.Parallel()
 	fake := consensustest.NewFake()
 	b := brokerAfterTrafficOn(t, fake)
-	await := func(want commits.State) {
+	await := func(want commitstatus.State) {
 		t.Helper()
 		for deadline := time.Now().Add(time.Minute); b.commits.Logs().Metadata != want; time.Sleep(50 * time.Millisecond) {
 			if time.Now().After(deadline) {
@@ -117,12 +117,12 @@ func TestABackendThatOnlyElects(t *testing.T) {
 			}
 		}
 	}
-	await(commits.Committing)
+	await(commitstatus.Committing)
 	fake.Cluster().Hold()
 	fake.Elect(2)
-	await(commits.NoCommits)
+	await(commitstatus.NoCommits)
 	fake.Cluster().Release()
-	await(commits.Committing)
+	await(commitstatus.Committing)
 }
 
 // countsOf returns the observation count of each histogram, per label set.

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 // Enter is [identity.Enter] for a caller of RunBroker.
@@ -104,7 +104,7 @@ func (d *nodeDir) Join(a membership.Admission) error {
 	}
 	d.log.Info("the cluster expects this node as an observer", "component", "join", "replica", a.Replica)
 	if slices.ContainsFunc(a.Members, func(m consensus.Member) bool { return m.BrokerID == d.node }) {
-		d.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(d.node))
+		d.log.Warn("this node cannot vote again yet", "component", "join", "reason", humanize.DescribeLostVoter(d.node))
 	}
 	r := datadir.Replica{ID: a.Replica, Origin: datadir.Joined, State: datadir.ReplicaObserver}
 	if d.dir.CheckIncarnation(a.Generation.Incarnation) == nil {

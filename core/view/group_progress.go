@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // groupProgress is what a coordinator tells a client about a group's progress.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // Member is a member of a group.
@@ -63,7 +64,7 @@ func DescribeMembers(ctx context.Context, adm *kadm.Client, name string) (Member
 // newerMembers describes a group that is not classic.
 func newerMembers(ctx context.Context, adm *kadm.Client, name string) (Membership, error) {
 	absent := func(err error) bool { // Kafka may lack either protocol, or have it turned off
-		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || failure.LacksAPI(err)
+		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || adminapi.LacksAPI(err)
 	}
 	d, err := consumerMembers(ctx, adm, name)
 	if absent(err) {

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/lag"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // ResetOffset is the new offset of a group in one partition.
@@ -194,7 +194,7 @@ func checkInactive(ctx context.Context, adm *kadm.Client, group GroupRef) error 
 	case err != nil && !errors.Is(err, kerr.GroupIDNotFound):
 		return err
 	case len(m.Members) > 0:
-		return failure.Of(what, fmt.Errorf("it is active, with %s; stop its consumers first", phrase.Plural(len(m.Members), "member")))
+		return failure.Of(what, fmt.Errorf("it is active, with %s; stop its consumers first", humanize.Plural(len(m.Members), "member")))
 	}
 	return nil
 }

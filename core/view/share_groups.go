@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // shareProtocol is the protocol of a share group (KIP-932), in a list of groups and in a Membership.
@@ -63,7 +64,7 @@ func shareOffsets(ctx context.Context, adm *kadm.Client, name string) (kadm.Shar
 }
 
 func shareFailure(group string, err error) error {
-	if errors.Is(err, kerr.UnsupportedVersion) || failure.LacksAPI(err) {
+	if errors.Is(err, kerr.UnsupportedVersion) || adminapi.LacksAPI(err) {
 		err = failure.New("the cluster does not support share groups", kerr.UnsupportedVersion)
 	}
 	return failure.Of("group "+group, err)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // TopicSummary is a topic in a list.
@@ -79,7 +79,7 @@ type Topic struct {
 	Loglets     []replication.Loglet `json:"loglets,omitempty"`
 	Tiers       *Tiers               `json:"tiering,omitempty"` // nil unless the topic is tiered
 	// Future lists the timestamps that stop retention or compaction. It needs the permission to describe the cluster.
-	Future []storage.FutureTimestamp `json:"future_timestamps,omitempty"`
+	Future []adminapi.FutureTimestamp `json:"future_timestamps,omitempty"`
 	// Mirror names the source of a mirrored topic.
 	Mirror string `json:"mirror,omitempty"`
 	// Reasons sums up the partitions' Why.
@@ -120,21 +120,21 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 }
 
 // askFuture asks the leaders that have answered for their offsets. Health names a broker that gives no report.
-func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []storage.FutureTimestamp) {
+func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []adminapi.FutureTimestamp) {
 	var leaders []int32
 	for _, p := range t.Partitions {
 		if p.Leader >= 0 && p.End >= 0 && !slices.Contains(leaders, p.Leader) {
 			leaders = append(leaders, p.Leader)
 		}
 	}
-	for _, r := range storage.Ask(ctx, leaders, func(id int) kmsg.Requestor { return client.Broker(id) }) {
+	for _, r := range AskReports(ctx, leaders, func(id int) kmsg.Requestor { return client.Broker(id) }) {
 		for _, f := range r.Future {
 			if f.Topic == t.Name {
 				all = append(all, f)
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b storage.FutureTimestamp) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(all, func(a, b adminapi.FutureTimestamp) int { return cmp.Compare(a.Partition, b.Partition) })
 	return all
 }
 

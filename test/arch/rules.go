@@ -4,7 +4,8 @@ package arch
 // folder can be read without those after it.
 var order = []string{
 	"docs", "protocol", "consensus", "plugins",
-	"core/sleep", "core/clock", "core/parse", "core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core/broker", "core/node",
+	"core/sleep", "core/clock", "core/parse", "core/humanize", "core/storage", "core/cluster", "core/replication", "core/coordinator",
+	"core/view", "core/kafka", "core/ops", "core/broker", "core/node",
 	"cmd", "test",
 }
 
@@ -30,6 +31,9 @@ var rules = []rule{{
 	from: paths{"core", "cmd", "plugins", "consensus", "!consensus/sdk", "!consensus/host", "!consensus/internal", "!consensus/consensuspb", "!consensus/consensustest/kit"},
 	to:   paths{"google.golang.org/grpc", "github.com/hashicorp/go-plugin"}, tests: true,
 	because: "only the host and the SDK know how a plugin is reached",
+}, {
+	from: paths{"core/view"}, to: paths{"core/storage", "core/cluster", "core/replication", "core/coordinator", "!core/cluster/commitstatus"},
+	because: "the operator's client learns only what a broker tells a client; what both sides need is in protocol/adminapi",
 }, {
 	from: paths{"core/kafka"}, to: paths{"core/storage/log", "core/storage/wal", "!core/storage/log/"},
 	because: "package replica decides on leadership, epochs and acknowledgements, and a handler must not bypass it",

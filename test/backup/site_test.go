@@ -31,8 +31,8 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
@@ -290,7 +290,7 @@ func (s *site) objects(pattern string) []string {
 	return names
 }
 
-// intercepted is a connection whose hook sees each request first, and may answer it. call is the name of a storage.Call.
+// intercepted is a connection whose hook sees each request first, and may answer it. call is the name of a adminapi.Call.
 type intercepted struct {
 	source.Conn
 	hook func(call string, req kmsg.Request) kmsg.Response
@@ -299,7 +299,7 @@ type intercepted struct {
 func (c intercepted) Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	call := ""
 	if logDirs, ok := req.(*kmsg.DescribeLogDirsRequest); ok {
-		call, _ = storage.Requested(logDirs)
+		call, _ = adminapi.Requested(logDirs)
 	}
 	if resp := c.hook(call, req); resp != nil {
 		return resp, nil

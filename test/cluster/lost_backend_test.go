@@ -19,9 +19,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metacopy"
-	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -197,8 +197,8 @@ func TestLeaveADeadPlugin(t *testing.T) {
 
 			p.order(t, tt.order)
 			killPlugins(t, c)
-			awaitOutput(ctx, t, c, []string{"consensus", "status"}, "keeps failing", causes.LostBackendPage)
-			awaitOutput(ctx, t, c, []string{"cluster", "health", "-b", members[0].Client}, "keeps failing", causes.LostBackendPage)
+			awaitOutput(ctx, t, c, []string{"consensus", "status"}, "keeps failing", humanize.LostBackendPage)
+			awaitOutput(ctx, t, c, []string{"cluster", "health", "-b", members[0].Client}, "keeps failing", humanize.LostBackendPage)
 			tt.stop(ctx, t, c)
 			if _, err := os.Stat(datadir.MetadataCopyOf(observer.DataDir())); err == nil {
 				t.Error("the observer has a copy of the metadata")
@@ -206,10 +206,10 @@ func TestLeaveADeadPlugin(t *testing.T) {
 
 			t.Log("a node does not start from its copy, and no export succeeds")
 			if tt.order == "crash" {
-				refusalOf(ctx, t, members[0], causes.LostBackendPage)
-				offline(ctx, t, members[:1], 1, causes.LostBackendPage, "export", "--file", "unwritten")
+				refusalOf(ctx, t, members[0], humanize.LostBackendPage)
+				offline(ctx, t, members[:1], 1, humanize.LostBackendPage, "export", "--file", "unwritten")
 			}
-			offline(ctx, t, members[:1], consensus.ExitConfig, causes.LostBackendPage, "recover", "--dry-run")
+			offline(ctx, t, members[:1], consensus.ExitConfig, humanize.LostBackendPage, "recover", "--dry-run")
 			if tt.name == "crash" {
 				t.Log("the restore needs another backend in every member's file")
 				must.NoError(t, members[0].SetBackend(target))
@@ -312,7 +312,7 @@ func TestLeaveOnePluginForAnother(t *testing.T) {
 	must.NoError(t, n.SetExternal(second.section))
 	offline(ctx, t, c.Nodes(), 0, "comes from the copy", "snapshot", "restore")
 	second.order(t, "crash")
-	refusalOf(ctx, t, n, causes.LostBackendPage)
+	refusalOf(ctx, t, n, humanize.LostBackendPage)
 	must.NoError(t, n.SetBackend("solo"))
 	offline(ctx, t, c.Nodes(), 0, "The new log is on solo, instead of external", "snapshot", "restore")
 
@@ -353,10 +353,10 @@ func TestRestoreASingleNodeFromItsCopy(t *testing.T) {
 				}
 
 				for range 6 { // each attempt adds an entry to an older log, until that has its former length
-					refusalOf(ctx, t, n, causes.LostBackendPage)
+					refusalOf(ctx, t, n, humanize.LostBackendPage)
 				}
 				for _, args := range [][]string{{"export", "--file", "unwritten"}, {"recover", "--dry-run"}} {
-					says(ctx, t, cluster, false, causes.LostBackendPage, append([]string{"consensus", "--config", n.ConfigFile()}, args...)...)
+					says(ctx, t, cluster, false, humanize.LostBackendPage, append([]string{"consensus", "--config", n.ConfigFile()}, args...)...)
 				}
 				offline(ctx, t, c.Nodes(), 0, "comes from the copy on node 1", "snapshot", "restore")
 				must.NoError(t, c.Start(ctx))

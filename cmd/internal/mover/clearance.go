@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const doNotErase = "do not erase %s, which may have the only intact copy of some records"
@@ -23,8 +23,8 @@ type clearance struct {
 	// Checked reports that a remaining replica of each of its former partitions was read and found intact.
 	Checked bool `json:"checked"`
 	// Aside is its set-aside data, which does not move. A broker that is down or sick may have more than it has listed.
-	Aside         []storage.Aside `json:"aside"`
-	AsideComplete bool            `json:"aside_complete"`
+	Aside         []adminapi.Aside `json:"aside"`
+	AsideComplete bool             `json:"aside_complete"`
 }
 
 type clearances []clearance
@@ -64,7 +64,7 @@ func (c *cluster) clear(ctx context.Context, cmd *cobra.Command, emptied drain) 
 			warnf("checking the remaining replicas without broker %d: %v", id, why)
 			unfinished = append(unfinished, id)
 		}
-		own := clearance{Broker: id, Checked: why == nil, Aside: []storage.Aside{}}
+		own := clearance{Broker: id, Checked: why == nil, Aside: []adminapi.Aside{}}
 		if !errors.Is(why, errDown) {
 			own.Aside, own.AsideComplete = c.listAside(ctx, id)
 		}

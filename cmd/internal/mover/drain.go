@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -50,9 +50,9 @@ type drain []int32
 
 func (d drain) String() string {
 	if len(d) == 1 {
-		return "broker " + phrase.IDs(d)
+		return "broker " + humanize.IDs(d)
 	}
-	return "brokers " + phrase.IDs(d)
+	return "brokers " + humanize.IDs(d)
 }
 
 // draining is the goal of a drain.
@@ -93,10 +93,10 @@ func (d draining) begin(ctx context.Context, r *run, s *snapshot, moves []balanc
 		}
 	}
 	if shrunk > 0 {
-		r.warnf("without %s, %s of the internal topics will have fewer replicas, until the cluster grows again", d, phrase.Plural(shrunk, "partition"))
+		r.warnf("without %s, %s of the internal topics will have fewer replicas, until the cluster grows again", d, humanize.Plural(shrunk, "partition"))
 	}
 	if narrowed > 0 {
-		r.warnf("without %s, %s will be in fewer racks", d, phrase.Plural(narrowed, "partition"))
+		r.warnf("without %s, %s will be in fewer racks", d, humanize.Plural(narrowed, "partition"))
 	}
 	if err := d.checkLeaders(s); r.dryRun && err != nil {
 		r.warnf("%v", err)
@@ -127,7 +127,7 @@ func (d draining) warnOfNewTopics(r *run, s *snapshot) {
 	remaining, warned := d.remaining(&s.status), false
 	warn := func(topic, setting string) {
 		if _, exists := s.partitions[key{topic: topic}]; !exists && d.factors[setting] > remaining {
-			r.warnf("%s cannot be created on the %s left, because %s is %d", topic, phrase.Plural(remaining, "broker"), setting, d.factors[setting])
+			r.warnf("%s cannot be created on the %s left, because %s is %d", topic, humanize.Plural(remaining, "broker"), setting, d.factors[setting])
 			warned = true
 		}
 	}
@@ -136,7 +136,7 @@ func (d draining) warnOfNewTopics(r *run, s *snapshot) {
 		warn(t.Name, t.FactorSetting)
 	}
 	if warned {
-		r.warnf("quorate cluster health will fail until you add a broker, lower those settings, or run quorate broker drain %s --undo", phrase.IDs(d.drain))
+		r.warnf("quorate cluster health will fail until you add a broker, lower those settings, or run quorate broker drain %s --undo", humanize.IDs(d.drain))
 	}
 }
 
@@ -177,7 +177,7 @@ func (d drain) checkLeaders(s *snapshot) error {
 		return nil
 	}
 	return fmt.Errorf("%s without a leader cannot move off %s: %s; start a broker that has the records, or give them up with quorate topic elect --unclean or quorate topic delete, and drain again",
-		phrase.Plural(len(stuck), "partition"), d, some(stuck, ", "))
+		humanize.Plural(len(stuck), "partition"), d, some(stuck, ", "))
 }
 
 func (d drain) undo(ctx context.Context, r *run) error {
@@ -189,7 +189,7 @@ func (d drain) undo(ctx context.Context, r *run) error {
 		return err
 	}
 	if len(s.moving) > 0 {
-		r.warnf("%s %s still moving; see quorate topic reassign --list", phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)))
+		r.warnf("%s %s still moving; see quorate topic reassign --list", humanize.Plural(len(s.moving), "partition"), humanize.IsOrAre(len(s.moving)))
 	} else if err := r.limit.set(ctx, s, 0); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // electPreferred hands each partition to its preferred leader, unless that broker is down or drained.
@@ -32,7 +32,7 @@ func (r *run) electPreferred(ctx context.Context, s *snapshot) error {
 		}
 	}
 	if behind > 0 {
-		r.warnf("the preferred leader is not in sync for %s, or their backend cannot transfer leadership; run quorate topic elect to try again", phrase.Plural(behind, "partition"))
+		r.warnf("the preferred leader is not in sync for %s, or their backend cannot transfer leadership; run quorate topic elect to try again", humanize.Plural(behind, "partition"))
 	}
 	return nil
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 const (
@@ -291,8 +291,8 @@ func (e *execution) describe(ctx context.Context) string {
 		copied += min(bytes, m.Bytes)
 	}
 	done := len(e.report.Moves)
-	line := fmt.Sprintf("%d of %s done, %d moving, %s of %s copied", done, phrase.Plural(done+len(e.active)+len(e.queue), "partition"),
-		len(e.active), phrase.Bytes(copied), phrase.Bytes(total))
+	line := fmt.Sprintf("%d of %s done, %d moving, %s of %s copied", done, humanize.Plural(done+len(e.active)+len(e.queue), "partition"),
+		len(e.active), humanize.Bytes(copied), humanize.Bytes(total))
 	if !e.stuckSince.IsZero() {
 		line += "; a broker is down"
 	}

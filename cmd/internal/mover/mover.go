@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/balance"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 const (
@@ -177,7 +177,7 @@ func (r *run) converge(ctx context.Context, s *snapshot, planned []balance.Move)
 			return r.finish(ctx, s)
 		}
 		if plans == maxPlans {
-			return nil, errors.Join(r.refusal, fmt.Errorf("the cluster keeps changing: %s still to move after %d plans", phrase.Plural(len(moves), "partition"), plans))
+			return nil, errors.Join(r.refusal, fmt.Errorf("the cluster keeps changing: %s still to move after %d plans", humanize.Plural(len(moves), "partition"), plans))
 		}
 		err := newExecution(r, moves).execute(ctx)
 		if err != nil {
@@ -198,7 +198,7 @@ func (r *run) applyThrottle(ctx context.Context, s *snapshot) error {
 		return r.limit.set(ctx, &s.status, r.throttle.Bytes)
 	}
 	if s.rate > 0 {
-		r.warnf("the throttle of an earlier run, %s/s, applies until this run ends; --throttle changes it", phrase.Bytes(s.rate))
+		r.warnf("the throttle of an earlier run, %s/s, applies until this run ends; --throttle changes it", humanize.Bytes(s.rate))
 	}
 	return nil
 }
@@ -241,9 +241,9 @@ func (r *run) stopped(ctx context.Context, err error) error {
 	case failed != nil:
 		err = fmt.Errorf("%w\nthe moves and the throttle, if any, stay in place", err)
 	case len(s.moving) > 0 && s.rate > 0:
-		err = fmt.Errorf("%w\n%s %s still moving, throttled to %s/s", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)), phrase.Bytes(s.rate))
+		err = fmt.Errorf("%w\n%s %s still moving, throttled to %s/s", err, humanize.Plural(len(s.moving), "partition"), humanize.IsOrAre(len(s.moving)), humanize.Bytes(s.rate))
 	case len(s.moving) > 0:
-		err = fmt.Errorf("%w\n%s %s still moving", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)))
+		err = fmt.Errorf("%w\n%s %s still moving", err, humanize.Plural(len(s.moving), "partition"), humanize.IsOrAre(len(s.moving)))
 	}
 	return cli.Exit(code, fmt.Errorf("%w; run the command again to finish", err))
 }

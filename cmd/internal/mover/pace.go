@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 const (
@@ -74,7 +74,7 @@ func (e *execution) checkPace(ctx context.Context, s *status) error {
 	for _, k := range sortedKeys(e.active) {
 		names = append(names, k.String())
 	}
-	return fmt.Errorf("%s cannot finish moving, because %s: %s\n%s", phrase.Plural(len(names), "partition"), problem, some(names, ", "), remedy)
+	return fmt.Errorf("%s cannot finish moving, because %s: %s\n%s", humanize.Plural(len(names), "partition"), problem, some(names, ", "), remedy)
 }
 
 func (e *execution) sample(ctx context.Context) (s sample, _ error) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/cluster/balance"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // Rebalance spreads replicas and preferred leaders over the brokers.
@@ -30,7 +30,7 @@ func (rebalance) begin(_ context.Context, r *run, s *snapshot, _ []balance.Move)
 			if b.Fenced {
 				state = "down"
 			}
-			r.warnf("broker %d is %s and keeps its %s; quorate broker drain %d empties it", b.ID, state, phrase.Plural(replicas[b.ID], "replica"), b.ID)
+			r.warnf("broker %d is %s and keeps its %s; quorate broker drain %d empties it", b.ID, state, humanize.Plural(replicas[b.ID], "replica"), b.ID)
 		}
 	}
 	return nil

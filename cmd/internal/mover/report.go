@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // report is what a run would do, or has done.
@@ -84,7 +84,7 @@ func (r *report) printPlan(w io.Writer) error {
 		} else if !m.copies() && len(m.To) == len(m.From) {
 			note = "leader only"
 		}
-		rows = append(rows, []any{m.Topic, m.Partition, phrase.IDs(m.From), phrase.IDs(m.To), output.If(!m.unsized, phrase.Bytes(m.Bytes)), note})
+		rows = append(rows, []any{m.Topic, m.Partition, humanize.IDs(m.From), humanize.IDs(m.To), output.If(!m.unsized, humanize.Bytes(m.Bytes)), note})
 	}
 	if err := output.Table(w, []string{"topic", "partition", "from", "to", "copy", "note"}, rows); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (r *report) printResult(w io.Writer) error {
 		lines[0] = r.summary(past)
 	}
 	if r.Elected > 0 {
-		lines = append(lines, "elected the leaders of "+phrase.Plural(r.Elected, "partition"))
+		lines = append(lines, "elected the leaders of "+humanize.Plural(r.Elected, "partition"))
 	}
 	if r.verdict != "" {
 		lines = append(lines, r.verdict)
@@ -119,10 +119,10 @@ var (
 )
 
 func (r *report) summary(v verbs) string {
-	moved, added, removed, reordered, size := 0, 0, 0, 0, phrase.Bytes(r.Bytes)
+	moved, added, removed, reordered, size := 0, 0, 0, 0, humanize.Bytes(r.Bytes)
 	for _, m := range r.Moves {
 		if m.unsized {
-			size = "at least " + phrase.Bytes(r.Bytes)
+			size = "at least " + humanize.Bytes(r.Bytes)
 		}
 		growth := len(m.To) - len(m.From)
 		moved += len(m.Added()) - max(0, growth)
@@ -134,19 +134,19 @@ func (r *report) summary(v verbs) string {
 	}
 	var parts []string
 	if moved > 0 || added+removed == 0 {
-		parts = append(parts, v.move+" "+phrase.Plural(moved, "replica"))
+		parts = append(parts, v.move+" "+humanize.Plural(moved, "replica"))
 	}
 	if added > 0 {
-		parts = append(parts, v.add+" "+phrase.Plural(added, "replica"))
+		parts = append(parts, v.add+" "+humanize.Plural(added, "replica"))
 	}
 	if len(parts) > 0 {
 		parts[len(parts)-1] += " (" + size + ")"
 	}
 	if removed > 0 {
-		parts = append(parts, v.remove+" "+phrase.Plural(removed, "replica"))
+		parts = append(parts, v.remove+" "+humanize.Plural(removed, "replica"))
 	}
 	if reordered > 0 {
-		parts = append(parts, v.change+" the preferred leader of "+phrase.Plural(reordered, "partition"))
+		parts = append(parts, v.change+" the preferred leader of "+humanize.Plural(reordered, "partition"))
 	}
 	return strings.Join(parts, " and ")
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -41,7 +41,7 @@ func (z resize) plan(s *snapshot) ([]balance.Move, error) {
 	}
 	moves, err := balance.Resize(brokers, partitions, func(balance.Partition) int { return z.replicas })
 	if err != nil {
-		return nil, fmt.Errorf("cannot give %s %s: %w; add a broker, start one that is down, or undo a drain", z.topic, phrase.Plural(z.replicas, "replica"), err)
+		return nil, fmt.Errorf("cannot give %s %s: %w; add a broker, start one that is down, or undo a drain", z.topic, humanize.Plural(z.replicas, "replica"), err)
 	}
 	return moves, nil
 }
@@ -74,7 +74,7 @@ func (z resize) checkSettings(described map[string]kmsg.DescribeConfigsResponseR
 	}
 	if minISR, _ := strconv.Atoi(own(settings.MinISR)); shrinks && minISR > z.replicas { // unset reads as 0
 		return fmt.Errorf("%s has %s=%d, which %s cannot meet; first run quorate topic alter %s --config %s=%d",
-			z.topic, settings.MinISR, minISR, phrase.Plural(z.replicas, "replica"), z.topic, settings.MinISR, z.replicas)
+			z.topic, settings.MinISR, minISR, humanize.Plural(z.replicas, "replica"), z.topic, settings.MinISR, z.replicas)
 	}
 	backend := own(settings.Replication)
 	if err := metadata.CheckReplicas(z.replicas, 0); err != nil && backend != "" && backend != replication.InSyncReplicas {
@@ -96,7 +96,7 @@ func (z resize) verdict(s *snapshot) (string, error) {
 	if err := z.checkLeaders(s); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("each partition of %s has %s", z.topic, phrase.Plural(z.replicas, "replica")), nil
+	return fmt.Sprintf("each partition of %s has %s", z.topic, humanize.Plural(z.replicas, "replica")), nil
 }
 
 // checkLeaders returns an error if a partition keeps its replicas because it has no leader.
@@ -111,5 +111,5 @@ func (z resize) checkLeaders(s *snapshot) error {
 		return nil
 	}
 	return fmt.Errorf("the replicas of %s without a leader cannot change: %s; start a broker that has the records, and run the command again",
-		phrase.Plural(len(stuck), "partition"), some(stuck, ", "))
+		humanize.Plural(len(stuck), "partition"), some(stuck, ", "))
 }

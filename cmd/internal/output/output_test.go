@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 func TestPrint(t *testing.T) {
@@ -13,7 +13,7 @@ func TestPrint(t *testing.T) {
 		Members []int32 `json:"members"`
 	}
 	value := []row{{"orders", []int32{1, 2, 3}}, {"x", nil}}
-	rows := [][]any{{"orders", 12, phrase.IDs(value[0].Members)}, {"x", 3, ""}}
+	rows := [][]any{{"orders", 12, humanize.IDs(value[0].Members)}, {"x", 3, ""}}
 	tests := []struct {
 		format, want string
 	}{

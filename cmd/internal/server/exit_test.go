@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/storage/wal"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 func TestExitCode(t *testing.T) {
@@ -29,7 +29,7 @@ func TestExitCode(t *testing.T) {
 		{"usage, wrapped", fmt.Errorf("serve: %w", cli.Usagef("no flag")), 2, "quorate: serve: no flag\n"},
 		{"printed already", cli.Exit(cli.ExitUsage, nil), 2, ""},
 		{"backend exit code", WithExitCode(&host.ExitError{Code: 78, Reason: "bad options"}), 78, "quorate: bad options\n"},
-		{"damaged backend storage", WithExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + causes.RestoreAdvice + "\n"},
+		{"damaged backend storage", WithExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + humanize.RestoreAdvice + "\n"},
 		{"backend failure", WithExitCode(fmt.Errorf("run: %w", &host.FailedError{ExitCode: 74, Reason: "the disk failed"})), 74, "quorate: the disk failed\n"},
 		{"a broken disk", nodeError(&os.PathError{Op: "write", Path: "x.tmp", Err: syscall.EIO}), 74, "quorate: write x.tmp: input/output error\n"},
 		{"a full disk at the start", nodeError(&node.ConfigError{Err: syscall.ENOSPC}), 74, "quorate: no space left on device\n"},

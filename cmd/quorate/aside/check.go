@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // check refuses to produce records that the topic would delete, or that would undo later writes. The operator removes
@@ -87,7 +87,7 @@ func checkAgreed(topic string, provisional map[string]string, checksExpiry bool)
 
 // forkIn returns the offset from which a partition was written after the entry was cut from it, or math.MaxInt64.
 func (e entry) forkIn(to target) int64 {
-	if e.Kind != storage.Records || e.Offsets == nil || e.Topic != to.topic || e.Partition != to.partition {
+	if e.Kind != adminapi.Records || e.Offsets == nil || e.Topic != to.topic || e.Partition != to.partition {
 		return math.MaxInt64
 	}
 	return e.Offsets.Start
@@ -194,10 +194,10 @@ func (c *keyCheck) check(topic string, complete bool, horizon int64) error {
 	const remedy = "produce them to another topic, and copy what is still current from there, or pass --accept-loss"
 	switch {
 	case len(replaced) > 0:
-		return fmt.Errorf("topic %s is compacted, and the records would replace newer values of %s, such as %.80q; %s", topic, phrase.Plural(len(replaced), "key"), slices.Min(replaced), remedy)
+		return fmt.Errorf("topic %s is compacted, and the records would replace newer values of %s, such as %.80q; %s", topic, humanize.Plural(len(replaced), "key"), slices.Min(replaced), remedy)
 	case len(revived) > 0:
 		return fmt.Errorf("topic %s is compacted, and the records are older than its delete.retention.ms, so they could bring back %s deleted since, such as %.80q; %s",
-			topic, phrase.Plural(len(revived), "key"), slices.Min(revived), remedy)
+			topic, humanize.Plural(len(revived), "key"), slices.Min(revived), remedy)
 	}
 	return nil
 }

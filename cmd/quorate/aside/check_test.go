@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 func TestRecordsThatWouldExpire(t *testing.T) {
@@ -99,7 +99,7 @@ type clockBroker struct {
 
 func (b clockBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 	body, err := json.Marshal(causes.View{Time: b.time})
-	return storage.Response(b.code, body), err
+	return adminapi.Response(b.code, body), err
 }
 
 func TestAgeIsJudgedByTheLaterClock(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // directory is a node's data directory. Only a removal locks it, so a read-only copy can be listed and read.
@@ -27,9 +27,9 @@ func openDirectory(path string) (directory, error) {
 	return directory{path, id, aside.New(disk.OS{}, path, slog.New(slog.DiscardHandler))}, err
 }
 
-func (d directory) list(context.Context) ([]storage.Aside, error) { return d.store.List() }
+func (d directory) list(context.Context) ([]adminapi.Aside, error) { return d.store.List() }
 
-func (d directory) read(_ context.Context, e storage.Aside, at storage.Cursor) (storage.Page, error) {
+func (d directory) read(_ context.Context, e adminapi.Aside, at adminapi.Cursor) (adminapi.Page, error) {
 	return d.store.Read(e, at)
 }
 

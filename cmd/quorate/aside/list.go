@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 func newList(where *location) *cobra.Command {
@@ -43,5 +43,5 @@ func (e entry) row() []any {
 	if !e.Time.IsZero() {
 		since = e.Time.Format(time.RFC3339)
 	}
-	return []any{e.Node, e.Name, string(e.Kind), offsets, phrase.Bytes(e.Bytes), since, e.Reason}
+	return []any{e.Node, e.Name, string(e.Kind), offsets, humanize.Bytes(e.Bytes), since, e.Reason}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // maxResponse admits the largest batch in base64.
@@ -21,15 +21,15 @@ const maxResponse = 256 << 20
 
 // node is a running broker or the directory of a stopped one.
 type node interface {
-	list(ctx context.Context) ([]storage.Aside, error)
-	read(ctx context.Context, e storage.Aside, at storage.Cursor) (storage.Page, error)
+	list(ctx context.Context) ([]adminapi.Aside, error)
+	read(ctx context.Context, e adminapi.Aside, at adminapi.Cursor) (adminapi.Page, error)
 	remove(ctx context.Context, name string) error
 }
 
 // entry is one item of set-aside data on a node.
 type entry struct {
 	Node int32 `json:"node"`
-	storage.Aside
+	adminapi.Aside
 
 	on node
 }

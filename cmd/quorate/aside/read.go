@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 type readFlags struct {
@@ -93,10 +93,10 @@ func (f *readFlags) each(cmd *cobra.Command, e entry, take func(*kgo.Record) err
 		return cli.Usagef("--offset %d is either a time, which it does not take, or an offset after the last record", f.from)
 	}
 	if left.damagedBytes > 0 {
-		cli.Warnf(cmd, "skipped %s of damaged or missing batches", phrase.Bytes(left.damagedBytes))
+		cli.Warnf(cmd, "skipped %s of damaged or missing batches", humanize.Bytes(left.damagedBytes))
 	}
 	if left.uncommitted > 0 {
-		cli.Warnf(cmd, "skipped %s of aborted or open transactions; see --isolation", phrase.Plural(left.uncommitted, "record"))
+		cli.Warnf(cmd, "skipped %s of aborted or open transactions; see --isolation", humanize.Plural(left.uncommitted, "record"))
 	}
 	return err
 }
@@ -117,7 +117,7 @@ func (f *readFlags) produce(cmd *cobra.Command, e entry) error {
 	if err = f.each(cmd, e, func(r *kgo.Record) error { return p.add(cmd.Context(), r) }); err == nil {
 		err = p.flush(cmd.Context())
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", phrase.Plural(p.acked, "record"), cli.Printable(f.topic))
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", humanize.Plural(p.acked, "record"), cli.Printable(f.topic))
 	if err != nil && p.acked > 0 {
 		cli.Warnf(cmd, "to continue, repeat the command with --offset %d", p.resume)
 	}

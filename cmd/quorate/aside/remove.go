@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 func newRemove(where *location) *cobra.Command {
@@ -41,7 +41,7 @@ and the Delete permission on the topic.`,
 func (inv *inventory) choose(names []string) (chosen []entry, err error) {
 	if len(names) == 0 {
 		for _, e := range inv.entries {
-			if e.Reason == storage.AwaitsCheck {
+			if e.Reason == adminapi.AwaitsCheck {
 				return nil, fmt.Errorf("%s on node %d may be the only intact copy, and goes by itself once a remaining replica is checked; wait for that, or name the entries", e.Name, e.Node)
 			}
 		}
@@ -62,7 +62,7 @@ func remove(cmd *cobra.Command, entries []entry) error {
 		if err := e.on.remove(cmd.Context(), e.Name); err != nil {
 			return failure.Of(fmt.Sprintf("remove %s from node %d", e.Name, e.Node), err)
 		}
-		if err := output.Line(cmd.OutOrStdout(), "removed %s from node %d (%s)", e.Name, e.Node, phrase.Bytes(e.Bytes)); err != nil {
+		if err := output.Line(cmd.OutOrStdout(), "removed %s from node %d (%s)", e.Name, e.Node, humanize.Bytes(e.Bytes)); err != nil {
 			return err
 		}
 	}

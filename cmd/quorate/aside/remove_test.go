@@ -3,11 +3,11 @@ package aside
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 func TestUncheckedReplicaIsRemovedOnlyByName(t *testing.T) {
-	inv := &inventory{entries: []entry{{Name: "cut"}, {Name: "moved", Reason: storage.AwaitsCheck}}}
+	inv := &inventory{entries: []entry{{Name: "cut"}, {Name: "moved", Reason: adminapi.AwaitsCheck}}}
 	if chosen, err := inv.choose(nil); err == nil {
 		t.Errorf("--all chose %v", chosen)
 	}

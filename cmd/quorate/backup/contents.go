@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func printContents(w io.Writer, c location.Contents) error {
@@ -30,7 +30,7 @@ func printContents(w io.Writer, c location.Contents) error {
 	addSettings("(all brokers)", c.Settings)
 	ranges := map[string][]location.Range{}
 	for _, t := range c.Topics {
-		topics, ranges[t.Name] = append(topics, []any{t.Name, len(t.Ranges), t.Replicas, t.Offsets, phrase.Bytes(t.Bytes)}), t.Ranges
+		topics, ranges[t.Name] = append(topics, []any{t.Name, len(t.Ranges), t.Replicas, t.Offsets, humanize.Bytes(t.Bytes)}), t.Ranges
 		addSettings(t.Name, t.Settings)
 	}
 	for _, o := range c.Offsets {

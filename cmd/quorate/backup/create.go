@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/create"
-	"github.com/quorate/quorate/core/view/mirrors"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 func newCreate(f *flags) *cobra.Command {
@@ -93,7 +93,7 @@ func showCreated(cmd *cobra.Command, out output.Flag, r create.Result) error {
 			fmt.Fprintln(w, "excluded", strings.Join(r.Excluded, ", "))
 		}
 		return output.Line(w, "created point %s with %s (%s) and %s; copied %s",
-			r.ID, phrase.Plural(r.Topics, "topic"), phrase.Bytes(r.Bytes), phrase.Plural(r.Groups, "group"), phrase.Bytes(r.Copied))
+			r.ID, humanize.Plural(r.Topics, "topic"), humanize.Bytes(r.Bytes), humanize.Plural(r.Groups, "group"), humanize.Bytes(r.Copied))
 	})
 	return errors.Join(err, listed("the new point is complete, but earlier ones have faults; run 'quorate backup verify'", r.Faults))
 }

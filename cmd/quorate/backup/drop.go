@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newDrop(f *flags) *cobra.Command {
@@ -56,7 +56,7 @@ Exit codes: 0 done; 1 failed; 2 wrong usage.`,
 			for _, id := range ids {
 				fmt.Fprintln(w, verb, "point", id)
 			}
-			return output.Line(w, "%s %s", verb, phrase.Plural(len(ids), "point"))
+			return output.Line(w, "%s %s", verb, humanize.Plural(len(ids), "point"))
 		})
 	})
 	return cmd

@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // keepFlag is the value of --keep.
@@ -69,7 +69,7 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 		}
 		warnOfStrays(cmd, result.Report)
 		if result.Spared > 0 {
-			cli.Warnf(cmd, "%s stay because an unreadable point may need them; 'quorate backup drop' deletes such a point", phrase.Bytes(result.Spared))
+			cli.Warnf(cmd, "%s stay because an unreadable point may need them; 'quorate backup drop' deletes such a point", humanize.Bytes(result.Spared))
 		}
 		return errors.Join(verdict(result.Report), out.Show(cmd.OutOrStdout(), result, func(w io.Writer) error {
 			verb := "deleted"
@@ -79,8 +79,8 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 			for _, topic := range result.Topics {
 				fmt.Fprintln(w, verb, "the last point with the deleted or excluded topic", topic)
 			}
-			return output.Line(w, "%s %s and %s (%s), leaving %s", verb, phrase.Plural(len(result.Deleted), "point"),
-				phrase.Plural(result.Chunks, "chunk"), phrase.Bytes(result.Bytes), phrase.Plural(len(result.Points), "point"))
+			return output.Line(w, "%s %s and %s (%s), leaving %s", verb, humanize.Plural(len(result.Deleted), "point"),
+				humanize.Plural(result.Chunks, "chunk"), humanize.Bytes(result.Bytes), humanize.Plural(len(result.Points), "point"))
 		}))
 	})
 	return cmd

@@ -15,11 +15,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // wording adapts the messages of the code that backups share with tiered storage and mirrors.
@@ -65,7 +65,7 @@ func showProgress(cmd *cobra.Command, meter *remote.Meter, verb string) (stop fu
 }
 
 func progressLine(p remote.Progress, verb string) string {
-	line := verb + " " + phrase.Bytes(p.Bytes)
+	line := verb + " " + humanize.Bytes(p.Bytes)
 	if p.Total > 0 {
 		line += fmt.Sprintf(", %d%% of the offsets", min(100, int(100*float64(p.Done)/float64(p.Total))))
 	}
@@ -87,7 +87,7 @@ func printPoints(w io.Writer, points []*location.Summary) error {
 		case !p.Complete:
 			state = "incomplete"
 		}
-		rows = append(rows, []any{p.ID, output.If(!p.Time.IsZero(), p.Time.Format(time.RFC3339)), state, p.Topics, p.Groups, p.Offsets, phrase.Bytes(p.Bytes), len(p.Gaps)})
+		rows = append(rows, []any{p.ID, output.If(!p.Time.IsZero(), p.Time.Format(time.RFC3339)), state, p.Topics, p.Groups, p.Offsets, humanize.Bytes(p.Bytes), len(p.Gaps)})
 	}
 	return output.Table(w, []string{"point", "time", "state", "topics", "groups", "offsets", "size", "gaps"}, rows)
 }

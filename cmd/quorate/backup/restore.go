@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/restore"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // restoreFlags are the flags of `quorate backup restore`.
@@ -163,7 +163,7 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 		if t.Finished {
 			line("topic %s was already restored from this point, and keeps all changes since; --as makes a fresh copy", t.Name)
 		} else {
-			rows = append(rows, []any{t.Name, t.Partitions, t.Replicas, t.Offsets, phrase.Bytes(t.Bytes)})
+			rows = append(rows, []any{t.Name, t.Partitions, t.Replicas, t.Offsets, humanize.Bytes(t.Bytes)})
 		}
 	}
 	if len(rows) > 0 {
@@ -174,7 +174,7 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 			line("for the original's settings, run later: %s", t.Undo)
 		}
 	}
-	line("%s %s and the offsets of %s from point %s", restored, phrase.Plural(len(rows), "topic"), phrase.Plural(len(r.Groups), "group"), r.Point)
+	line("%s %s and the offsets of %s from point %s", restored, humanize.Plural(len(rows), "topic"), humanize.Plural(len(r.Groups), "group"), r.Point)
 	return err
 }
 
@@ -184,7 +184,7 @@ func withValues(entry string, values map[string]string) string {
 	case len(values) == 0:
 		return entry
 	case strings.HasPrefix(entry, "setting "): // which names it already
-		return "setting " + phrase.Settings(values)
+		return "setting " + humanize.Settings(values)
 	}
-	return entry + ": " + phrase.Settings(values)
+	return entry + ": " + humanize.Settings(values)
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newVerify(f *flags) *cobra.Command {
@@ -39,7 +39,7 @@ Exit codes: 0 intact; 1 an object is damaged, missing or archived; 2 wrong usage
 		}
 		warnOfStrays(cmd, report)
 		return errors.Join(verdict(report), out.Show(cmd.OutOrStdout(), report, func(w io.Writer) error {
-			return cmp.Or(printPoints(w, report.Points), output.Line(w, "read %s, and found %s", phrase.Bytes(meter.Report().Bytes), phrase.Plural(len(report.Faults), "fault")))
+			return cmp.Or(printPoints(w, report.Points), output.Line(w, "read %s, and found %s", humanize.Bytes(meter.Report().Bytes), humanize.Plural(len(report.Faults), "fault")))
 		}))
 	})
 	return cmd

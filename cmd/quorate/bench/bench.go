@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // NewCommand returns `quorate bench`.
@@ -84,7 +84,7 @@ func (f *runFlags) print(cmd *cobra.Command, r result, lost int64) error {
 		return nil
 	})
 	if err == nil && lost > 0 {
-		err = fmt.Errorf("%s lost; the errors above say why", phrase.Was(lost, "record"))
+		err = fmt.Errorf("%s lost; the errors above say why", humanize.Was(lost, "record"))
 	}
 	if err == nil && cmd.Context().Err() != nil {
 		return cli.Exit(cli.ExitInterrupted, nil)

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newConfig(conn *kafka.Connection) *cobra.Command {
@@ -165,7 +165,7 @@ func (f *configFlags) change(cmd *cobra.Command, conn *kafka.Connection, values 
 				cli.Warnf(cmd, "%s has one value in the cluster, so this one applies once all brokers have it; to apply it now, leave out --broker", r.Key)
 			}
 			if !f.one && r.Source == "broker" {
-				cli.Warnf(cmd, "%s is also set with --broker %s, and that value applies there", r.Key, phrase.IDs(r.Brokers))
+				cli.Warnf(cmd, "%s is also set with --broker %s, and that value applies there", r.Key, humanize.IDs(r.Brokers))
 			}
 		}
 		return f.print(cmd, list)
@@ -248,7 +248,7 @@ func readBrokerSettings(ctx context.Context, client *kgo.Client, brokers []int32
 func (f *configFlags) print(cmd *cobra.Command, list []settingRow) error {
 	var rows [][]any
 	for _, r := range list {
-		rows = append(rows, []any{r.Key, cmp.Or(r.Value, "-"), r.Source, phrase.IDs(r.Brokers)})
+		rows = append(rows, []any{r.Key, cmp.Or(r.Value, "-"), r.Source, humanize.IDs(r.Brokers)})
 	}
 	return f.out.Print(cmd.OutOrStdout(), list, []string{"key", "value", "source", "brokers"}, rows)
 }

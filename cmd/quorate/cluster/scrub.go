@@ -16,11 +16,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 
 func newScrub() *cobra.Command {
 	conn, out := &kafka.Connection{}, &output.Flag{}
-	var order storage.ScrubOrder
+	var order adminapi.ScrubOrder
 	cmd := &cobra.Command{
 		Use:   "scrub [TOPIC]",
 		Short: "Read every replica from its disk now, and repair what is damaged",
@@ -78,7 +78,7 @@ type brokers struct {
 	timeout time.Duration
 }
 
-func ask[Req, Resp any](ctx context.Context, b brokers, id int32, call storage.Call[Req, Resp], req Req) (Resp, error) {
+func ask[Req, Resp any](ctx context.Context, b brokers, id int32, call adminapi.Call[Req, Resp], req Req) (Resp, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	return call.Do(ctx, b.client.Broker(int(id)), req)
@@ -91,7 +91,7 @@ type scrubReport struct {
 
 type brokerScrub struct {
 	Broker int32 `json:"broker"`
-	storage.Scrub
+	adminapi.Scrub
 }
 
 // planScrub lists the brokers that have replicas of a topic, or all except those that are down and empty.
@@ -135,13 +135,13 @@ func isEmpty(ctx context.Context, client *kgo.Client, broker int32) bool {
 }
 
 // follow starts the scrub on each broker, and returns when all have ended or failed.
-func (r *scrubReport) follow(ctx context.Context, via brokers, order storage.ScrubOrder, progress io.Writer) error {
+func (r *scrubReport) follow(ctx context.Context, via brokers, order adminapi.ScrubOrder, progress io.Writer) error {
 	pending := map[int32]bool{}
 	for _, b := range r.Brokers {
 		pending[b.Broker] = b.Error == ""
 	}
 	for shown := (time.Time{}); ; {
-		var sum storage.Scrub
+		var sum adminapi.Scrub
 		done := true
 		for i := range r.Brokers {
 			b := &r.Brokers[i]
@@ -154,8 +154,8 @@ func (r *scrubReport) follow(ctx context.Context, via brokers, order storage.Scr
 		}
 		if sum.Replicas > 0 && (done || time.Since(shown) >= progressPause) {
 			shown = time.Now()
-			_ = output.Line(progress, "read %s of %s, %d of %s; found %s", phrase.Bytes(sum.BytesRead), phrase.Bytes(sum.Bytes), // the result matters more
-				sum.ReplicasRead, phrase.Plural(sum.Replicas, "replica"), phrase.Plural(sum.Found, "damaged range"))
+			_ = output.Line(progress, "read %s of %s, %d of %s; found %s", humanize.Bytes(sum.BytesRead), humanize.Bytes(sum.Bytes), // the result matters more
+				sum.ReplicasRead, humanize.Plural(sum.Replicas, "replica"), humanize.Plural(sum.Found, "damaged range"))
 		}
 		if done || !sleep.For(ctx, pollPause) {
 			r.Intact = r.err() == nil
@@ -165,13 +165,13 @@ func (r *scrubReport) follow(ctx context.Context, via brokers, order storage.Scr
 }
 
 // update starts the scrub or asks for its progress, and reports whether the broker answered.
-func (b *brokerScrub) update(ctx context.Context, via brokers, order storage.ScrubOrder) bool {
-	var next storage.Scrub
+func (b *brokerScrub) update(ctx context.Context, via brokers, order adminapi.ScrubOrder) bool {
+	var next adminapi.Scrub
 	var err error
 	if b.ID == 0 {
-		next, err = ask(ctx, via, b.Broker, storage.StartScrub, order)
+		next, err = ask(ctx, via, b.Broker, adminapi.StartScrub, order)
 	} else {
-		next, err = ask(ctx, via, b.Broker, storage.DescribeScrub, b.ID)
+		next, err = ask(ctx, via, b.Broker, adminapi.DescribeScrub, b.ID)
 	}
 	if err != nil {
 		b.Error = err.Error()
@@ -191,7 +191,7 @@ func (r *scrubReport) err() error {
 		}
 	}
 	if left > 0 {
-		errs = append(errs, fmt.Errorf("%s could not be repaired; quorate cluster health says what to do", phrase.Plural(left, "damaged range")))
+		errs = append(errs, fmt.Errorf("%s could not be repaired; quorate cluster health says what to do", humanize.Plural(left, "damaged range")))
 	}
 	return errors.Join(errs...)
 }
@@ -199,7 +199,7 @@ func (r *scrubReport) err() error {
 func (r *scrubReport) print(w io.Writer) error {
 	var totals, damage [][]any
 	for _, b := range r.Brokers {
-		totals = append(totals, []any{b.Broker, b.ReplicasRead, phrase.Bytes(b.BytesRead), b.Found, b.Unrepaired})
+		totals = append(totals, []any{b.Broker, b.ReplicasRead, humanize.Bytes(b.BytesRead), b.Found, b.Unrepaired})
 		for _, d := range b.Damage {
 			damage = append(damage, []any{b.Broker, fmt.Sprintf("%s-%d", d.Topic, d.Partition), fmt.Sprintf("%d-%d", d.First, d.Last), string(d.State), d.File, d.Reason})
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/aclements/go-moremath/stats"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // answerRows is the most rows that the answer's table has, so that the answer fits on a screen.
@@ -51,7 +51,7 @@ func (r *Result) answer(findings []Finding) answer {
 		a.Warnings = append(a.Warnings, "Warning: "+warning+".")
 	}
 	if r.Interrupted {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("Warning: the run was interrupted after %s.", phrase.Plural(r.Rounds, "complete round")))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("Warning: the run was interrupted after %s.", humanize.Plural(r.Rounds, "complete round")))
 	}
 	first, further := splitRows(findings)
 	a.Table, a.Further = r.differences(first), r.differences(further)

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // The columns of a check.
@@ -66,7 +66,7 @@ func (r *Result) check(findings []Finding) *verdict {
 	if len(regressions) > 0 {
 		return &verdict{reason: fmt.Sprintf("%s is clearly %s in %s%s", r.label(newBuild), than, enumerate(regressions), caveat)}
 	}
-	return &verdict{Passed: true, reason: fmt.Sprintf("%s is not clearly %s, in %s%s", r.label(newBuild), than, phrase.Plural(len(measures), "metric"), caveat)}
+	return &verdict{Passed: true, reason: fmt.Sprintf("%s is not clearly %s, in %s%s", r.label(newBuild), than, humanize.Plural(len(measures), "metric"), caveat)}
 }
 
 // obstacle returns why the new build fails whatever its values are, or "".

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // PrintDiff writes what has changed from one run to a later one, contender by contender. It lists the changes
@@ -55,7 +55,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 	case judged == 0:
 		_, err = fmt.Fprintln(w, "Too few rounds for intervals: measure with --rounds 10.")
 	case len(uncertain) == 0:
-		_, err = fmt.Fprintf(w, "No difference is clear and large enough to matter, in %s.\n", phrase.Plural(judged, "comparison"))
+		_, err = fmt.Fprintf(w, "No difference is clear and large enough to matter, in %s.\n", humanize.Plural(judged, "comparison"))
 	}
 	if err != nil || len(uncertain) == 0 {
 		return err

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // topicPrefix begins the name of every topic on an existing cluster. The manual names it for ACLs.
@@ -38,7 +38,7 @@ func (c *Cluster) String() string {
 	if c == nil {
 		return "clusters on one machine"
 	}
-	return fmt.Sprintf("cluster %s with %s", c.ID, phrase.Plural(c.Brokers, "broker"))
+	return fmt.Sprintf("cluster %s with %s", c.ID, humanize.Plural(c.Brokers, "broker"))
 }
 
 // existing is a cluster that the user runs. A run only creates, uses and deletes topics of its own there, one at a time.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // progress tells the user what is being measured and how long the run will take. It warns as soon as it is clear that
@@ -35,7 +35,7 @@ func (p *progress) check(rounds int, subject string) {
 	}
 	p.warned = true
 	p.end()
-	fmt.Fprintf(p.cfg.Progress, "warning: %s %s, too few for useful intervals; use --rounds %d or more\n", subject, phrase.Plural(rounds, "round"), usefulRounds)
+	fmt.Fprintf(p.cfg.Progress, "warning: %s %s, too few for useful intervals; use --rounds %d or more\n", subject, humanize.Plural(rounds, "round"), usefulRounds)
 }
 
 // turnEnded counts a turn. The quick run's number of rounds is known only once a whole round has been timed.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // PrintTable writes the answer and then the details, for a terminal.
@@ -159,7 +159,7 @@ func (f Finding) remarks(r *Result) string {
 			out = append(out, fmt.Sprintf("%s: never in %d of %d trials", r.label(c), n, e.Count))
 		}
 		if n := len(r.about(r.Fallbacks, f.Key, c)); n > 0 {
-			out = append(out, fmt.Sprintf("%s fell back in %s", r.label(c), phrase.Plural(n, "round")))
+			out = append(out, fmt.Sprintf("%s fell back in %s", r.label(c), humanize.Plural(n, "round")))
 		}
 	}
 	for _, o := range omitted {

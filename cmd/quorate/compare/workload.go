@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // Workload is the load under which the throughput, latency and cost of topics are measured. Its values are random.
@@ -66,7 +66,7 @@ func (w *Workload) setRates(typed []string) error {
 		}
 	}
 	if len(rates) == 0 || len(rates) > maxRates {
-		return cli.Usagef("--rate has %s; use 1 to %d", phrase.Plural(len(rates), "rate"), maxRates)
+		return cli.Usagef("--rate has %s; use 1 to %d", humanize.Plural(len(rates), "rate"), maxRates)
 	}
 	w.Rate = rates[0]
 	if len(rates) > 1 {
@@ -81,7 +81,7 @@ func (w Workload) check() error {
 	case w.RecordBytes < minRecordBytes || w.RecordBytes > maxRecordBytes:
 		return cli.Usagef("--record-size is %s; use a size from %d to %s", size, minRecordBytes, parse.FormatSize(maxRecordBytes))
 	case highest > maxPaced/w.RecordBytes:
-		return cli.Usagef("--rate %d with --record-size %s is more than %s per second; lower one of them", highest, size, phrase.Bytes(maxPaced))
+		return cli.Usagef("--rate %d with --record-size %s is more than %s per second; lower one of them", highest, size, humanize.Bytes(maxPaced))
 	case w.Partitions < 1 || w.Partitions > maxPartitions:
 		return cli.Usagef("--partitions is %d; use 1 to %d", w.Partitions, maxPartitions)
 	}
@@ -162,7 +162,7 @@ func (w Workload) String() string {
 	if w.isZero() {
 		w, values = Workload{RecordBytes: 1000, Rate: 1000, Partitions: 12}, "zeros"
 	}
-	return fmt.Sprintf("records of %d %s on %s, with the latency taken at %d records a second", w.RecordBytes, values, phrase.Plural(w.Partitions, "partition"), w.Rate)
+	return fmt.Sprintf("records of %d %s on %s, with the latency taken at %d records a second", w.RecordBytes, values, humanize.Plural(w.Partitions, "partition"), w.Rate)
 }
 
 // hasWorkload reports whether the run measured anything under its workload.

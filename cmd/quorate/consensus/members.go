@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/adminclient"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func changeByID(cmd *cobra.Command, nodes *adminclient.Nodes, arg, op, done string) error {
@@ -59,7 +59,7 @@ func count(c admin.Configuration) string {
 		}
 	}
 	if others == 0 {
-		return phrase.Plural(voters, "voter")
+		return humanize.Plural(voters, "voter")
 	}
-	return phrase.Plural(voters, "voter") + " and " + phrase.Plural(others, "learner")
+	return humanize.Plural(voters, "voter") + " and " + humanize.Plural(others, "learner")
 }

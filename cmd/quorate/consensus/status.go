@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 func newStatus(nodes *adminclient.Nodes) *cobra.Command {

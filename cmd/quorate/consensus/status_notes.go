@@ -9,10 +9,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/commits"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -46,7 +46,7 @@ func besideRows(statuses []admin.ConsensusStatus) (rows [][]any) {
 	for _, s := range statuses {
 		for _, b := range s.Backends {
 			if b.Use != admin.CurrentBackend {
-				rows = append(rows, []any{s.Node, phrase.Backend(b.Name, b.Plugin.Name), b.Use, b.Generation, b.Role, output.If(b.Plugin.PID > 0, b.Plugin.PID), b.Plugin.Restarts, pluginState(b.Plugin)})
+				rows = append(rows, []any{s.Node, humanize.Backend(b.Name, b.Plugin.Name), b.Use, b.Generation, b.Role, output.If(b.Plugin.PID > 0, b.Plugin.PID), b.Plugin.Restarts, pluginState(b.Plugin)})
 			}
 		}
 	}
@@ -63,7 +63,7 @@ func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
 // troubles says what keeps each node's plugin from working, and then what to do. Advice that several nodes share stands once.
 func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 	var advice []string
-	var logs commits.Logs
+	var logs commitstatus.Logs
 	for _, s := range statuses {
 		logs.Add(s.Logs)
 		text, todo := troubleOf(s.Plugin)
@@ -78,17 +78,17 @@ func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 	hasLeader := slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Replica.Leader != 0 })
 	switch {
 	case len(lines) > 0: // the plugins explain it
-	case logs.Metadata == commits.NoCommits:
-		advice = []string{"what to do: " + causes.NoCommitsAdvice}
-	case !hasLeader || logs.Metadata == commits.NoLeader:
-		lines = []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + causes.LostBackendPage}
+	case logs.Metadata == commitstatus.NoCommits:
+		advice = []string{"what to do: " + humanize.NoCommitsAdvice}
+	case !hasLeader || logs.Metadata == commitstatus.NoLeader:
+		lines = []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + humanize.LostBackendPage}
 		logs.Metadata = "" // that line says it
 	}
 	return slices.Concat(lines, failingLogs(logs), advice)
 }
 
 // failingLogs names the logs that commit nothing.
-func failingLogs(logs commits.Logs) (lines []string) {
+func failingLogs(logs commitstatus.Logs) (lines []string) {
 	if problem := logs.Metadata.Problem(); problem != "" {
 		lines = append(lines, "the metadata log "+problem)
 	}
@@ -128,7 +128,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 	}
 	for _, o := range best.Observers {
 		if slices.ContainsFunc(best.Config.Members, func(m admin.Member) bool { return m.Broker == o.Broker }) {
-			lines = append(lines, switching.DescribeLostVoter(o.Broker))
+			lines = append(lines, humanize.DescribeLostVoter(o.Broker))
 		}
 	}
 	return slices.Concat(lines, best.Switch.Lines(), refusedReloads(statuses))

@@ -8,9 +8,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -82,7 +83,7 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 		},
 		"a store that has gone back": {
 			admin.PluginStatus{State: "running", StoreProblem: "it is empty", StoreProblemKind: consensus.StoreLost},
-			"running (store lost entries)", "finds that its store has lost entries: it is empty", causes.LostStoreAdvice,
+			"running (store lost entries)", "finds that its store has lost entries: it is empty", humanize.LostStoreAdvice,
 		},
 		"a slow store": {
 			admin.PluginStatus{State: "running", StoreProblem: "late", StoreProblemKind: consensus.StoreSlow},
@@ -95,15 +96,15 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 			t.Errorf("%s: got %q and %q, want %q and %q", name, state, got, tt.state, want)
 		}
 	}
-	if got := troubles([]admin.ConsensusStatus{{Node: 1}}); len(got) != 1 || !strings.Contains(got[0], causes.LostBackendPage) {
+	if got := troubles([]admin.ConsensusStatus{{Node: 1}}); len(got) != 1 || !strings.Contains(got[0], humanize.LostBackendPage) {
 		t.Errorf("without a leader: got %q", got)
 	}
 }
 
 func TestTroublesNameLogsThatCommitNothing(t *testing.T) {
 	leader := admin.ConsensusStatus{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}
-	leader.Logs = commits.Logs{Metadata: commits.NoCommits, Loglets: map[uint64]commits.State{2: commits.NoLeader, 3: commits.Committing}}
-	want := []string{"the metadata log elects leaders, but commits nothing", "loglet 2 has no leader", "what to do: " + causes.NoCommitsAdvice}
+	leader.Logs = commitstatus.Logs{Metadata: commitstatus.NoCommits, Loglets: map[uint64]commitstatus.State{2: commitstatus.NoLeader, 3: commitstatus.Committing}}
+	want := []string{"the metadata log elects leaders, but commits nothing", "loglet 2 has no leader", "what to do: " + humanize.NoCommitsAdvice}
 	if got := troubles([]admin.ConsensusStatus{leader}); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -18,9 +18,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 type consumeFlags struct {
@@ -150,7 +150,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 	}
 	if n := plan.overridden(); n > 0 {
 		cli.Warnf(cmd, "--offset applies only to topics that are new to group %s, so reading begins at the start in %s without a committed offset; quorate group reset chooses another place",
-			f.group, phrase.Plural(n, "partition"))
+			f.group, humanize.Plural(n, "partition"))
 	}
 	c := &consumer{group: f.group, limit: f.count, printer: printer, timeout: f.conn.Timeout, store: store}
 	if f.exit {
@@ -161,7 +161,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 		defer client.Close()
 		if held := plan.heldBack(); len(held) > 0 {
 			cli.Warnf(cmd, "%s will end at an open transaction, such as %v at offset %d; --isolation uncommitted reads on",
-				phrase.Plural(len(held), "partition"), held[0], spans[held[0]].end)
+				humanize.Plural(len(held), "partition"), held[0], spans[held[0]].end)
 		}
 		c.drain = newDrain(client, level, f.group, plan.committed, spans)
 	}

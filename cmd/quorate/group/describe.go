@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // describedGroup is what `group describe` shows.
@@ -77,7 +77,7 @@ func (d describedGroup) print(w io.Writer) error {
 	if d.IsShare() {
 		noun, header = "share group", []string{"topic", "partition", "start", "end", "lag"}
 	}
-	fmt.Fprintf(w, "%s %s: %s, %s, coordinator %d\n", noun, cli.Printable(d.Group.Group), d.State, phrase.Plural(d.Members, "member"), d.Coordinator)
+	fmt.Fprintf(w, "%s %s: %s, %s, coordinator %d\n", noun, cli.Printable(d.Group.Group), d.State, humanize.Plural(d.Members, "member"), d.Coordinator)
 	for _, key := range slices.Sorted(maps.Keys(d.Configs)) {
 		fmt.Fprintf(w, "  %s\n", cli.Printable(key+"="+d.Configs[key]))
 	}
@@ -99,7 +99,7 @@ func memberRows(members []view.ShareMember) (rows [][]any) {
 	for _, m := range members {
 		var topics []string
 		for _, topic := range slices.Sorted(maps.Keys(m.Partitions)) {
-			topics = append(topics, topic+":"+phrase.IDs(m.Partitions[topic]))
+			topics = append(topics, topic+":"+humanize.IDs(m.Partitions[topic]))
 		}
 		rows = append(rows, []any{m.Member, m.Client, m.Host, strings.Join(topics, " ")})
 	}

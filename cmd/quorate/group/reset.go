@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/core/view/resets"
 )
@@ -118,7 +118,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 		}
 	}
 	if clamped > 0 {
-		cli.Warnf(cmd, "--to %s is outside %s; the nearest offset is used there", r.to, phrase.Plural(clamped, "partition"))
+		cli.Warnf(cmd, "--to %s is outside %s; the nearest offset is used there", r.to, humanize.Plural(clamped, "partition"))
 	}
 	var counted []countedOffset
 	if r.out.Format != "table" { // counting reads the records, and the table has no column for them
@@ -158,6 +158,6 @@ func explainDryRun(w io.Writer, target view.ResetTarget, effect resets.Effect) {
 	if at, ok := target.Time(); ok {
 		fmt.Fprintln(w, "these are the first offsets at or after", at.Format(time.RFC3339Nano))
 	}
-	fmt.Fprintln(w, "the group would", effect.Words(phrase.Plural))
+	fmt.Fprintln(w, "the group would", effect.Words(humanize.Plural))
 	fmt.Fprintln(w, "dry run: nothing was changed")
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/mirrors"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 func newCreate(conn *kafka.Connection) *cobra.Command {
@@ -100,7 +100,7 @@ func create(cmd *cobra.Command, c cluster, order mirrors.Order, out output.Flag)
 		cli.Warnf(cmd, "%s", warning)
 	}
 	if len(plan.Missing) > 0 {
-		return fmt.Errorf("nothing was changed: the login at source %s lacks %s; grant what is listed, or copy less", plan.Source, phrase.Plural(len(plan.Missing), "permission"))
+		return fmt.Errorf("nothing was changed: the login at source %s lacks %s; grant what is listed, or copy less", plan.Source, humanize.Plural(len(plan.Missing), "permission"))
 	}
 	if len(order.Topics) > 0 {
 		return errors.Join(err, incomplete(plan.Skipped))
@@ -114,7 +114,7 @@ func incomplete(skipped []mirrors.Skipped) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the mirror lacks %s of the source:\n\t%s", phrase.Plural(len(topics), "matching topic"), strings.Join(skippedLines(topics), "\n\t"))
+	return fmt.Errorf("the mirror lacks %s of the source:\n\t%s", humanize.Plural(len(topics), "matching topic"), strings.Join(skippedLines(topics), "\n\t"))
 }
 
 // transactionsNote is always shown, because the source hides the transactional ids that the login may not describe.
@@ -126,7 +126,7 @@ func printPlan(p *page, plan mirrors.Plan) error {
 	unknown := false
 	for _, t := range plan.Topics {
 		total, unknown = total+max(t.Bytes, 0), unknown || t.Bytes < 0
-		rows = append(rows, []any{t.Name, t.Partitions, output.Number(t.Offsets), output.If(t.Bytes >= 0, phrase.Bytes(t.Bytes)), settingsOf(t)})
+		rows = append(rows, []any{t.Name, t.Partitions, output.Number(t.Offsets), output.If(t.Bytes >= 0, humanize.Bytes(t.Bytes)), settingsOf(t)})
 	}
 	p.table(rows, "topic", "partitions", "offsets", "size", "settings")
 	p.list("groups", plan.Groups)
@@ -135,18 +135,18 @@ func printPlan(p *page, plan mirrors.Plan) error {
 	p.list("permissions that are missing at the source", plan.Missing)
 	p.paragraph().line("%s", transactionsNote)
 
-	what := phrase.Plural(len(plan.Topics), "topic")
+	what := humanize.Plural(len(plan.Topics), "topic")
 	if !unknown {
-		what += " (" + phrase.Bytes(total) + " for each replica)"
+		what += " (" + humanize.Bytes(total) + " for each replica)"
 	}
 	if plan.ACLs+plan.Quotas > 0 {
-		what += ", " + phrase.Plural(plan.ACLs, "ACL") + ", " + phrase.Plural(plan.Quotas, "quota")
+		what += ", " + humanize.Plural(plan.ACLs, "ACL") + ", " + humanize.Plural(plan.Quotas, "quota")
 	}
 	verb := "would copy"
 	if plan.Created {
 		verb = "copies"
 	}
-	p.paragraph().line("mirror %s %s %s and the offsets of %s from cluster %s", plan.Source, verb, what, phrase.Plural(len(plan.Groups), "group"), plan.ClusterID)
+	p.paragraph().line("mirror %s %s %s and the offsets of %s from cluster %s", plan.Source, verb, what, humanize.Plural(len(plan.Groups), "group"), plan.ClusterID)
 	return p.err
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 func TestPromoteNeverWidensItsArguments(t *testing.T) {

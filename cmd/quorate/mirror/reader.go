@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/core/view/mirrorverify"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 const (
@@ -32,7 +33,7 @@ type reader struct {
 }
 
 // patiently repeats a read while a leader on either side is being replaced, or a quota withholds the records.
-func (r *reader) patiently(read mirrors.Reader) mirrors.Reader {
+func (r *reader) patiently(read mirrorverify.Reader) mirrorverify.Reader {
 	return func(ctx context.Context, offset int64) (page mirrors.Page, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, r.timeout)
 		defer cancel()

@@ -11,8 +11,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/mirrors"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 func newStatus(conn *kafka.Connection) *cobra.Command {
@@ -59,7 +60,7 @@ groups can move. Name topics to see their partitions. A topic has the worst stat
 
 func printStatus(p *page, m mirrors.Status, partitions bool) {
 	p.paragraph().line("mirror %s of cluster %s: %s", m.Source, m.ClusterID, headline(m))
-	p.line("  %s", m.Scope())
+	p.line("  %s", view.MirrorScope(m))
 	if !m.Refreshed.IsZero() {
 		p.line("  topics, settings and offsets were read %s", ago(m.Refreshed))
 	}
@@ -68,7 +69,7 @@ func printStatus(p *page, m mirrors.Status, partitions bool) {
 	} else {
 		var rows [][]any
 		for _, t := range m.Topics {
-			rows = append(rows, []any{t.Name, len(t.Partitions), t.State, output.Number(t.Lag), phrase.Bytes(int64(t.BytesPerSecond)) + "/s", cmp.Or(t.TimeLeft(), output.Unknown)})
+			rows = append(rows, []any{t.Name, len(t.Partitions), t.State, output.Number(t.Lag), humanize.Bytes(int64(t.BytesPerSecond)) + "/s", cmp.Or(t.TimeLeft(), output.Unknown)})
 		}
 		p.table(rows, "topic", "partitions", "state", "lag", "rate", "time left")
 		printGroups(p, m.Groups)

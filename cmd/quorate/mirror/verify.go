@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/mirrors"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/core/view/mirrorverify"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 const (
@@ -75,7 +76,7 @@ func checkComplete(ctx context.Context, c cluster, chosen selection) error {
 type comparison struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	mirrors.Comparison
+	mirrorverify.Comparison
 	Error string `json:"error,omitempty"`
 
 	compacts bool
@@ -97,7 +98,7 @@ func verify(ctx context.Context, c cluster, topics []mirrors.Topic, progress io.
 				x := &all[i-1]
 				r := &reader{cluster: c, topic: x.Topic, partition: x.Partition, records: &records}
 				var err error
-				if x.Comparison, err = mirrors.Verify(ctx, r.patiently(r.source), r.patiently(r.here), x.compacts); err != nil {
+				if x.Comparison, err = mirrorverify.Verify(ctx, r.patiently(r.source), r.patiently(r.here), x.compacts); err != nil {
 					x.Error = err.Error()
 				}
 				finished <- struct{}{}
@@ -109,7 +110,7 @@ func verify(ctx context.Context, c cluster, topics []mirrors.Topic, progress io.
 		case <-finished:
 			done++
 		case <-tick:
-			fmt.Fprintf(progress, "read %s; %d of %s done\n", phrase.Plural(records.Load(), "record"), done, phrase.Plural(len(all), "partition"))
+			fmt.Fprintf(progress, "read %s; %d of %s done\n", humanize.Plural(records.Load(), "record"), done, humanize.Plural(len(all), "partition"))
 		}
 	}
 	return all
@@ -125,7 +126,7 @@ func (all comparisons) err() error {
 		}
 	}
 	if different > 0 {
-		errs = append(errs, fmt.Errorf("found %s; if the source is right, delete only the topics that differ here, which discards their records, and the mirror copies them again", phrase.Plural(different, "difference")))
+		errs = append(errs, fmt.Errorf("found %s; if the source is right, delete only the topics that differ here, which discards their records, and the mirror copies them again", humanize.Plural(different, "difference")))
 	}
 	return errors.Join(errs...)
 }
@@ -149,7 +150,7 @@ func (all comparisons) print(w io.Writer) error {
 	p.list("not compared", notes)
 	p.list("first differences", differences)
 	if all.err() == nil {
-		p.paragraph().line("no differences in %s", phrase.Plural(equal, "record"))
+		p.paragraph().line("no differences in %s", humanize.Plural(equal, "record"))
 	}
 	return p.err
 }

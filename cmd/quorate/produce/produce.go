@@ -16,9 +16,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 type produceFlags struct {
@@ -90,13 +90,13 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	parser := &recordParser{key: f.key, delimiter: unescape(f.keyDelimiter), partition: max(f.partition, 0)}
 	if err := produce(cmd.Context(), s, parser, input); err != nil {
 		err = f.explain(cmd.Context(), topic, refusals.WithReason(err))
-		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", cli.Printable(topic), err, phrase.Plural(s.acked, "record")))
+		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", cli.Printable(topic), err, humanize.Plural(s.acked, "record")))
 	}
 	if parser.undelimited > 0 {
-		cli.Warnf(cmd, "%s produced without a key, because the delimiter %q is missing", phrase.Was(parser.undelimited, "record"), parser.delimiter)
+		cli.Warnf(cmd, "%s produced without a key, because the delimiter %q is missing", humanize.Was(parser.undelimited, "record"), parser.delimiter)
 	}
 	if !f.quiet {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", phrase.Plural(s.acked, "record"), cli.Printable(topic))
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", humanize.Plural(s.acked, "record"), cli.Printable(topic))
 	}
 	return cli.Quietly(cmd.Context(), cmd.Context().Err())
 }

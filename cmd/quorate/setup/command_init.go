@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // NewInit returns `quorate init`.
@@ -69,7 +69,7 @@ func splitHosts(args []string) []string {
 
 func stepsAfterInit(plan Cluster) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Wrote the files for %s to %s. Start each node:\n\n", phrase.Plural(len(plan.Hosts), "node"), plan.Dir)
+	fmt.Fprintf(&b, "Wrote the files for %s to %s. Start each node:\n\n", humanize.Plural(len(plan.Hosts), "node"), plan.Dir)
 	for i, host := range plan.Hosts {
 		dir, note := filepath.Join(plan.Dir, NodeFolder(i+1)), "on "+host
 		if plan.ConfigDir != "" {

@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // alteredTopic is what `topic alter` shows.
@@ -156,7 +156,7 @@ func (a *alteration) result() alteredTopic {
 }
 
 func (t alteredTopic) String() string {
-	parts := []string{phrase.Plural(t.Partitions, "partition")}
+	parts := []string{humanize.Plural(t.Partitions, "partition")}
 	for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
 		parts = append(parts, key+"="+t.Configs[key])
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newCreate(conn *kafka.Connection) *cobra.Command {
@@ -54,7 +54,7 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 					if t.Err != nil {
 						return failure.Of("create topic "+name, failure.Explain(t.Err, t.ErrMessage))
 					}
-					_, err := fmt.Fprintf(cmd.OutOrStdout(), "created %s: %s, %s\n", name, phrase.Plural(t.NumPartitions, "partition"), phrase.Plural(t.ReplicationFactor, "replica"))
+					_, err := fmt.Fprintf(cmd.OutOrStdout(), "created %s: %s, %s\n", name, humanize.Plural(t.NumPartitions, "partition"), humanize.Plural(t.ReplicationFactor, "replica"))
 					return err
 				})
 			})

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -88,7 +88,7 @@ func partitionTable(d view.Topic) (header []string, rows [][]any) {
 	}
 	for _, p := range d.Partitions {
 		row := []any{
-			p.Partition, output.Number(p.Leader), p.LeaderEpoch, phrase.IDs(p.Replicas), phrase.IDs(p.ISR),
+			p.Partition, output.Number(p.Leader), p.LeaderEpoch, humanize.IDs(p.Replicas), humanize.IDs(p.ISR),
 			output.Number(p.Start), output.Number(p.End), p.Replication, output.If(p.Loglet != 0, p.Loglet),
 		}
 		rows = append(rows, row[:len(header)])

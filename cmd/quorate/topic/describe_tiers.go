@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // printTiers prints nothing for a topic that is not tiered.
@@ -18,8 +18,8 @@ func printTiers(w io.Writer, t *view.Tiers) error {
 	var rows [][]any
 	for _, p := range t.Partitions {
 		rows = append(rows, []any{
-			p.Partition, p.LocalStart, p.RemoteEnd, phrase.Bytes(p.LocalBytes), phrase.Bytes(p.RemoteBytes),
-			phrase.Bytes(p.LagBytes), output.If(p.Lag() > 0, p.Lag().String()),
+			p.Partition, p.LocalStart, p.RemoteEnd, humanize.Bytes(p.LocalBytes), humanize.Bytes(p.RemoteBytes),
+			humanize.Bytes(p.LagBytes), output.If(p.Lag() > 0, p.Lag().String()),
 		})
 	}
 	fmt.Fprintln(w)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newElect(conn *kafka.Connection) *cobra.Command {
@@ -43,7 +43,7 @@ restart it first: otherwise that log is set aside, and its last records are miss
 				if err != nil {
 					return err
 				}
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "elected the leaders of %s\n", phrase.Plural(elected, "partition")); err != nil {
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "elected the leaders of %s\n", humanize.Plural(elected, "partition")); err != nil {
 					return err
 				}
 				return errors.Join(failed...)

@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // reassignPoll is the interval between checks for finished reassignments.
@@ -111,7 +111,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 		return err
 	}
 	if !r.wait {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d %s moving to broker %d; see quorate topic reassign --list\n", phrase.Plural(partitions, "partition"), r.from, phrase.IsOrAre(partitions), r.to)
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d %s moving to broker %d; see quorate topic reassign --list\n", humanize.Plural(partitions, "partition"), r.from, humanize.IsOrAre(partitions), r.to)
 		return err
 	}
 	if err := r.awaitEnd(ctx, client, names); err != nil {
@@ -123,7 +123,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	if err := r.awaitChecks(cmd, client, names); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", phrase.Plural(partitions, "partition"), r.from, r.to)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", humanize.Plural(partitions, "partition"), r.from, r.to)
 	return err
 }
 
@@ -200,7 +200,7 @@ func (r *reassignment) awaitEnd(ctx context.Context, client *kgo.Client, names [
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s %s still moving; see quorate topic reassign --list", phrase.Plural(moving, "partition"), phrase.IsOrAre(moving))
+			return fmt.Errorf("%s %s still moving; see quorate topic reassign --list", humanize.Plural(moving, "partition"), humanize.IsOrAre(moving))
 		}
 	}
 }
@@ -219,7 +219,7 @@ func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, client *kgo
 			return err
 		}
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "cancelled the reassignment of %s\n", phrase.Plural(len(left), "partition"))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "cancelled the reassignment of %s\n", humanize.Plural(len(left), "partition"))
 	return err
 }
 
@@ -239,7 +239,7 @@ func (r *reassignment) print(ctx context.Context, cmd *cobra.Command, client *kg
 	}
 	var rows [][]any
 	for _, row := range left {
-		rows = append(rows, []any{row.Topic, row.Partition, phrase.IDs(row.Replicas), phrase.IDs(row.Adding), phrase.IDs(row.Removing)})
+		rows = append(rows, []any{row.Topic, row.Partition, humanize.IDs(row.Replicas), humanize.IDs(row.Adding), humanize.IDs(row.Removing)})
 	}
 	return r.out.Print(cmd.OutOrStdout(), left, []string{"topic", "partition", "replicas", "adding", "removing"}, rows)
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -62,7 +62,7 @@ func (r *reassignment) assign(topics kadm.TopicDetails, moving []reassignRow) (r
 	}
 	which := shrinking[0]
 	if len(shrinking) > 1 {
-		which += " and " + phrase.Plural(len(shrinking)-1, "other partition")
+		which += " and " + humanize.Plural(len(shrinking)-1, "other partition")
 	}
 	return nil, fmt.Errorf("%s would lose a replica, because broker %d has one already; choose another broker, empty this one with quorate broker drain %d, or pass --accept-fewer-replicas",
 		which, r.to, r.from)

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newDelete(conn *kafka.Connection) *cobra.Command {
@@ -71,6 +71,6 @@ func warnOfACLs(ctx context.Context, cmd *cobra.Command, broker *kgo.Broker, nam
 	}
 	if grants > 0 && name != acl.Wildcard {
 		cli.Warnf(cmd, "the name %s has %s, which any user of that name gets; if that is not meant, run: quorate acl remove --user %[1]q --permission allow "+
-			"(with allow.everyone.if.no.acl.found, a resource that loses its last rule is open to everyone)", name, phrase.Plural(grants, "permission"))
+			"(with allow.everyone.if.no.acl.found, a resource that loses its last rule is open to everyone)", name, humanize.Plural(grants, "permission"))
 	}
 }

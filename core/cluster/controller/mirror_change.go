@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/backups"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 // MirrorCall is the name of the call that takes a MirrorChange to the controller. Controller.ChangeMirror answers it.

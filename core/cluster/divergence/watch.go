@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // interval is the time between two comparisons with a peer, while a log grows.
@@ -80,9 +80,9 @@ func (w *Watch) stops() []checksum.Stop {
 }
 
 // Stopped describes the stops that are in force.
-func (w *Watch) Stopped() (logs []storage.StoppedLog) {
+func (w *Watch) Stopped() (logs []adminapi.StoppedLog) {
 	for _, s := range w.stops() {
-		l := storage.StoppedLog{Backend: s.Backend, Index: s.Index, Broker: s.Broker, Reason: s.Reason}
+		l := adminapi.StoppedLog{Backend: s.Backend, Index: s.Index, Broker: s.Broker, Reason: s.Reason}
 		if s.Group != consensus.Metadata {
 			l.Loglet = uint64(s.Group)
 		}

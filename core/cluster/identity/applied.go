@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Applied is the last entry that a node is known to have applied from its own metadata log. It is zero if there is none.
@@ -60,7 +60,7 @@ func stateFor(fsys disk.FS, dataDir string, local Local) (*state, error) {
 	return s, nil
 }
 
-const olderLogAdvice = "put the newest log back, or " + causes.RestoreAdvice
+const olderLogAdvice = "put the newest log back, or " + humanize.RestoreAdvice
 
 // Check fails if a newly opened log lacks entries that the node has applied.
 func (a Applied) Check(ctx context.Context, log consensus.Client) error {
@@ -85,7 +85,7 @@ func (a Applied) Check(ctx context.Context, log consensus.Client) error {
 // share that log, so rejoining cannot cure it.
 func StoreWentBack(backend string, applied uint64) error {
 	what := fmt.Sprintf("the store of the backend %s has lost entries of the metadata log, which this node has applied up to position %d", backend, applied)
-	return refusal("%s; %s", what, causes.LostStoreAdvice)
+	return refusal("%s; %s", what, humanize.LostStoreAdvice)
 }
 
 // endsBefore reports whether the log is known to end before the applied entry.

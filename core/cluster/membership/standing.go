@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // Standing is what a node knows about its own place in the metadata log. Only the node itself can tell whether it is
@@ -36,7 +36,7 @@ func (s Standing) MissingVote() string {
 	case s.Settled:
 		return ""
 	case observes && lostVoter:
-		return switching.DescribeLostVoter(node)
+		return humanize.DescribeLostVoter(node)
 	case s.Role == Observer:
 		return ""
 	case !observes:

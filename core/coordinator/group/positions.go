@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // Position is how far a group has consumed.

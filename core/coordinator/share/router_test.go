@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // peers answers the calls to other brokers.

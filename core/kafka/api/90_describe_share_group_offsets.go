@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // describeShareGroupOffsets answers DescribeShareGroupOffsets (key 90), v0 to v1. A group without topics stands for all

@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/view/backups"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/protocol/record"
 )
 

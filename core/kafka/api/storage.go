@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
-// storageCall answers one call of package storage. The client may describe the cluster; the call checks any further
+// storageCall answers one call of package adminapi. The client may describe the cluster; the call checks any further
 // permission itself.
 type storageCall struct {
 	name   string
@@ -22,23 +22,23 @@ type storageCall struct {
 
 func (a *storageAPI) calls() []storageCall {
 	return []storageCall{
-		onStorage(storage.Call[struct{}, enforcedReport](storage.Describe), a.describeEnforced),
+		onStorage(adminapi.Call[struct{}, enforcedReport](adminapi.Describe), a.describeEnforced),
 		onStorage(causes.Describe, a.describeVitals),
-		onStorage(storage.ListAside, a.listAside),
-		onStorage(storage.ReadAside, a.readAside),
-		onStorage(storage.RemoveAside, a.removeAside),
-		onStorage(storage.CountLeftovers, a.countLeftovers),
-		onStorage(storage.ListMovedOff, a.listMovedOff),
-		onStorage(storage.StartScrub, a.startScrub),
-		onStorage(storage.DescribeScrub, a.describeScrub),
-		onStorage(storage.ListDamage, a.listDamage),
-		onStorage(storage.SkipDamage, a.skipDamage),
-		onStorage(storage.ListTiered, a.listTiered),
-		onStorage(storage.DescribeReadable, a.describeReadable),
+		onStorage(adminapi.ListAside, a.listAside),
+		onStorage(adminapi.ReadAside, a.readAside),
+		onStorage(adminapi.RemoveAside, a.removeAside),
+		onStorage(adminapi.CountLeftovers, a.countLeftovers),
+		onStorage(adminapi.ListMovedOff, a.listMovedOff),
+		onStorage(adminapi.StartScrub, a.startScrub),
+		onStorage(adminapi.DescribeScrub, a.describeScrub),
+		onStorage(adminapi.ListDamage, a.listDamage),
+		onStorage(adminapi.SkipDamage, a.skipDamage),
+		onStorage(adminapi.ListTiered, a.listTiered),
+		onStorage(adminapi.DescribeReadable, a.describeReadable),
 	}
 }
 
-func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
+func onStorage[Req, Resp any](call adminapi.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
 	return storageCall{string(call), func(ctx context.Context, c access, args []byte) ([]byte, error) {
 		var req Req
 		if err := json.Unmarshal(args, &req); err != nil {
@@ -52,7 +52,7 @@ func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Conte
 	}}
 }
 
-// answerStorage answers an unknown call with an empty body, which the caller reports as storage.ErrUnsupported.
+// answerStorage answers an unknown call with an empty body, which the caller reports as adminapi.ErrUnsupported.
 func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
 	for _, call := range slices.Concat(a.calls(), a.mirrorCalls(), a.backupCalls()) {
 		if call.name != name {
@@ -60,18 +60,18 @@ func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, a
 		}
 		result, err := call.answer(ctx, c, args)
 		if refused, ok := errors.AsType[*protocol.Error](err); ok {
-			return storage.Response(int16(refused.Code), []byte(refused.Message))
+			return adminapi.Response(int16(refused.Code), []byte(refused.Message))
 		}
 		if err != nil {
-			return storage.Response(int16(protocol.KafkaStorageError), []byte(err.Error()))
+			return adminapi.Response(int16(protocol.KafkaStorageError), []byte(err.Error()))
 		}
-		return storage.Response(0, result)
+		return adminapi.Response(0, result)
 	}
-	return storage.Response(0, nil)
+	return adminapi.Response(0, nil)
 }
 
-func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
-	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
+func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (adminapi.Report, error) {
+	report := adminapi.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
 	report.DeadLetters = a.blockedLetters(c)
 	report.Forgotten = a.forgottenTransactions(c)
 	report.Future = a.futureTimestamps(c)
@@ -79,7 +79,7 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 		report.Stopped = a.stopped()
 	}
 	entries, err := a.replicas.Aside().List()
-	report.Aside = storage.Summarize(entries)
+	report.Aside = adminapi.Summarize(entries)
 	if err != nil {
 		report.Error = err.Error()
 	}
@@ -87,20 +87,20 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 }
 
 // futureTimestamps leaves out the topics that the client may not describe.
-func (a *storageAPI) futureTimestamps(c access) []storage.FutureTimestamp {
-	shown := slices.DeleteFunc(a.replicas.FutureTimestamps(), func(f storage.FutureTimestamp) bool { return c.hides(f.Topic) })
-	return shown[:min(len(shown), storage.MaxRanges)]
+func (a *storageAPI) futureTimestamps(c access) []adminapi.FutureTimestamp {
+	shown := slices.DeleteFunc(a.replicas.FutureTimestamps(), func(f adminapi.FutureTimestamp) bool { return c.hides(f.Topic) })
+	return shown[:min(len(shown), adminapi.MaxRanges)]
 }
 
 // forgottenTransactions leaves out the details of topics that the client may not describe.
-func (a *storageAPI) forgottenTransactions(c access) []storage.ForgottenTransaction {
+func (a *storageAPI) forgottenTransactions(c access) []adminapi.ForgottenTransaction {
 	if a.forgotten == nil {
 		return nil
 	}
 	all := a.forgotten()
 	for i, x := range all {
 		if c.hides(x.Topic) {
-			all[i] = storage.ForgottenTransaction{Aborted: x.Aborted}
+			all[i] = adminapi.ForgottenTransaction{Aborted: x.Aborted}
 		}
 	}
 	return all

@@ -3,12 +3,12 @@ package api
 import (
 	"context"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // countLeftovers counts in the order in which a replica passes the stages, so that it misses none.
-func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (storage.Leftovers, error) {
-	left := storage.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
+func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (adminapi.Leftovers, error) {
+	left := adminapi.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
 	for _, spare := range a.replicas.Aside().Spares() {
 		left.Unchecked++
 		left.Steps += spare.Steps
@@ -21,7 +21,7 @@ func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (st
 	return left, err
 }
 
-func (a *storageAPI) listMovedOff(_ context.Context, c access, broker int32) (moved storage.MovedOff, _ error) {
+func (a *storageAPI) listMovedOff(_ context.Context, c access, broker int32) (moved adminapi.MovedOff, _ error) {
 	moved.Partitions, moved.Complete = c.img.MovedOff(broker)
 	for topic := range moved.Partitions {
 		if c.hides(topic) {

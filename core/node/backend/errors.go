@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // Error is the failure of a consensus backend, in words for an operator.
@@ -45,4 +45,4 @@ func replaceAdvice(err error) string {
 }
 
 // rejoinAdvice makes a node fetch the metadata log from the others.
-const rejoinAdvice = "move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + causes.RestoreAdvice
+const rejoinAdvice = "move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + humanize.RestoreAdvice

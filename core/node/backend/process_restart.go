@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // restarts gives a crashed plugin the build that a restart of the node would give it, and a running one the options of
@@ -99,7 +99,7 @@ func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
 
 // launched notes what the plugin calls itself. It precedes the host's calls.
 func (r *restarts) launched(plugin consensus.Description) {
-	r.name = phrase.Backend(r.running.Backend, plugin.Backend)
+	r.name = humanize.Backend(r.running.Backend, plugin.Backend)
 	if strings.HasSuffix(r.plan.spec.Label, datadir.TopicsMark) {
 		r.name += " for topics"
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // WarnOfLeavingTopics returns a warning for each backend that has topics in the data directory, and that cfg would take away
@@ -37,7 +37,7 @@ func WarnOfLeavingTopics(ctx context.Context, cfg configs.Config) (warnings []st
 }
 
 // name returns what to call c in a message.
-func (c candidate) name() string { return phrase.Backend(c.offer.Backend, c.Plugin) }
+func (c candidate) name() string { return humanize.Backend(c.offer.Backend, c.Plugin) }
 
 // whyTopicsLeave returns why the topics that are on c cannot stay there, or "".
 func (c candidate) whyTopicsLeave() string {

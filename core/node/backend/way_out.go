@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -25,13 +26,13 @@ func WithWayOut(err error, spec host.Spec, onStore bool) error {
 	case errors.Is(err, consensus.ErrGroupNotFound) && !onStore:
 		explained.Reason += "; this node's metadata log is missing: if a majority of the nodes is alive, " + rejoinAdvice
 	case errors.Is(err, consensus.ErrGroupNotFound), kind == consensus.StoreLost:
-		explained.Reason += "; the backend has lost the metadata log, so " + causes.LostStoreAdvice
+		explained.Reason += "; the backend has lost the metadata log, so " + humanize.LostStoreAdvice
 	case kind == consensus.StoreDamaged:
 		explained.Reason += "; " + causes.StoreAdvice(kind)
 	case errors.Is(err, consensus.ErrStoreUnreachable):
-		explained.Reason += "; if the store will not return with its data, see " + causes.LostBackendPage
+		explained.Reason += "; if the store will not return with its data, see " + humanize.LostBackendPage
 	case spec.Name == host.External:
-		explained.Reason += "; " + causes.LeaveAdvice
+		explained.Reason += "; " + humanize.LeaveAdvice
 	}
 	return &explained
 }

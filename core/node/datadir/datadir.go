@@ -16,9 +16,9 @@ import (
 	"syscall"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/wal"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Identity names the owner of a data directory.
@@ -302,7 +302,7 @@ func (d *Dir) whole() error {
 		return nil
 	}
 	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which %s and any others would be lost: put the log back, run quorate consensus snapshot restore as in %s, or give up its records by moving the data directory aside",
-		d.Path, logName(g.Current), entries[at].Name(), causes.LostBackendPage)
+		d.Path, logName(g.Current), entries[at].Name(), humanize.LostBackendPage)
 }
 
 // partitionName matches the names of partitions' directories.

@@ -9,7 +9,7 @@ import (
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // needsLog reports whether the replica has opened its log before.
@@ -46,7 +46,7 @@ func (d *Dir) MissingLog() (fault, err error) {
 		return nil, unusable(d.Path, err)
 	}
 	if !kept {
-		fault = fmt.Errorf("data directory %s has no metadata log in consensus/%s: put the log back, or run quorate consensus snapshot restore as in %s", d.Path, logName(g.Current), causes.LostBackendPage)
+		fault = fmt.Errorf("data directory %s has no metadata log in consensus/%s: put the log back, or run quorate consensus snapshot restore as in %s", d.Path, logName(g.Current), humanize.LostBackendPage)
 	}
 	return fault, nil
 }

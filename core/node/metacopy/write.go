@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // headroom is the free space that a new copy must leave. A node stops if it cannot replace its other small files.
@@ -30,7 +30,7 @@ func write(dataDir string, content []byte) error {
 		return fmt.Errorf("ask for the free space in %s: %w", dataDir, err)
 	}
 	if free < int64(len(content))+headroom {
-		return fmt.Errorf("only %s are free in %s", phrase.Bytes(free), dataDir)
+		return fmt.Errorf("only %s are free in %s", humanize.Bytes(free), dataDir)
 	}
 	return sdkdir.WriteFile(datadir.MetadataCopyOf(dataDir), content)
 }

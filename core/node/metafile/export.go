@@ -11,9 +11,9 @@ import (
 	"io"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/outfile"
 	"github.com/quorate/quorate/core/ops/admin/archive"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // WriteExport writes an image as an export.
@@ -100,5 +100,5 @@ func Inventory(img *metadata.Image) string {
 		brokers++
 	}
 	return fmt.Sprintf("cluster %s, %s with %s, %s, next producer id %d, next broker epoch %d, feature level %d",
-		img.ClusterID, phrase.Plural(topics, "topic"), phrase.Plural(partitions, "partition"), phrase.Plural(brokers, "broker"), img.NextProducerID, img.NextBrokerEpoch, img.FeatureLevel)
+		img.ClusterID, humanize.Plural(topics, "topic"), humanize.Plural(partitions, "partition"), humanize.Plural(brokers, "broker"), img.NextProducerID, img.NextBrokerEpoch, img.FeatureLevel)
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/outfile"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Export writes the committed metadata to a file. A majority of the nodes must do this at the same time.
@@ -59,7 +59,7 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outfile.Fi
 			return fmt.Errorf("export: %w", err)
 		}
 		if img.ClusterID == "" {
-			return refused(fmt.Errorf("the metadata log of node %d holds no cluster; if the cluster has ever run, %s", cfg.Node.ID, causes.RestoreAdvice))
+			return refused(fmt.Errorf("the metadata log of node %d holds no cluster; if the cluster has ever run, %s", cfg.Node.ID, humanize.RestoreAdvice))
 		}
 		if img.Switch.Step != metadata.NoSwitch {
 			return refused(switchError(cfg.Node.ID, img.Switch.From, img.Switch.To))

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
@@ -26,7 +27,6 @@ import (
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Recovery starts a new metadata log from what is left after the loss of a majority. This node is its only voter.
@@ -167,7 +167,7 @@ func withRestoreAdvice(err error) error {
 	if _, unreadable := errors.AsType[unreadableLogError](err); !unreadable || probablyIntact(err) {
 		return err
 	}
-	return fmt.Errorf("%w; if no survivor has an intact log, %s", err, causes.RestoreAdvice)
+	return fmt.Errorf("%w; if no survivor has an intact log, %s", err, humanize.RestoreAdvice)
 }
 
 // refuseOlderLog keeps a recovery from discarding metadata that this node's copy still has.
@@ -175,7 +175,7 @@ func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
 	kept, err := metacopy.Read(cfg.Node.DataDir)
 	if err == nil && r.Archive == "" && lacksEntriesOf(best.image, kept.Image) {
 		return fmt.Errorf("the metadata log of node %d is an old copy, or was cut short: it lacks entries that node %d has applied, up to position %d; %s",
-			best.node, cfg.Node.ID, kept.Image.Index, causes.RestoreAdvice)
+			best.node, cfg.Node.ID, kept.Image.Index, humanize.RestoreAdvice)
 	}
 	return nil
 }

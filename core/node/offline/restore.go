@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -23,7 +24,6 @@ import (
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // Restore gives a stopped cluster a new metadata log. All nodes must do this at the same time, with the same options.
@@ -91,7 +91,7 @@ func (r *restoration) explain(err error) error {
 	}
 	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok {
 		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
-			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
+			err, humanize.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
 	if everyNodeFinds(err) && len(r.replaced) == 0 {
 		return refused(fmt.Errorf("%w; nothing was changed", err))

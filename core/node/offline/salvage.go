@@ -16,11 +16,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // survivor is what is left of the metadata log on one node's disk.
@@ -34,7 +34,7 @@ type survivor struct {
 }
 
 // restoreSurvivorsAdvice is the way out wherever a recovery from one node is not enough.
-const restoreSurvivorsAdvice = "stop the surviving nodes and run quorate consensus snapshot restore --without LOST_NODES on them, as in " + causes.LostBackendPage
+const restoreSurvivorsAdvice = "stop the surviving nodes and run quorate consensus snapshot restore --without LOST_NODES on them, as in " + humanize.LostBackendPage
 
 // salvagerOf returns the backend that can read a stopped node's log.
 func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {

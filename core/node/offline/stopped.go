@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // stopped is a node that is not running. Its config file may wish for another backend than its data has.
@@ -96,7 +96,7 @@ func (n stopped) applied() (identity.Applied, error) {
 }
 
 func switchError(id int32, from, to string) error {
-	return fmt.Errorf("node %d stopped during a switch from %s to %s: start the cluster, wait until quorate consensus status shows that the switch has ended, and stop it again; if one of the two backends no longer works, see %s", id, from, to, causes.LostBackendPage)
+	return fmt.Errorf("node %d stopped during a switch from %s to %s: start the cluster, wait until quorate consensus status shows that the switch has ended, and stop it again; if one of the two backends no longer works, see %s", id, from, to, humanize.LostBackendPage)
 }
 
 // currentSpec describes how to launch the backend on the node's present log, and returns how to see that log by

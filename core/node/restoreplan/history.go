@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // ErrTwoHistories is wrapped by the error that is returned when the operator must choose a history.
@@ -64,9 +64,9 @@ func (b branch) where(match func(version) bool) branch {
 func (b branch) String() string {
 	head := b.head()
 	if head.Changed.IsZero() {
-		return "nodes " + phrase.IDs(b.nodes())
+		return "nodes " + humanize.IDs(b.nodes())
 	}
-	return fmt.Sprintf("nodes %s (last changed at %s)", phrase.IDs(b.nodes()), head.Changed.Format(time.RFC3339))
+	return fmt.Sprintf("nodes %s (last changed at %s)", humanize.IDs(b.nodes()), head.Changed.Format(time.RFC3339))
 }
 
 // history is the history of the metadata that a restore keeps.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // kinship says how the histories of two copies relate.
@@ -237,7 +237,7 @@ func (t contest) bestInside() (nodeCopy, error) {
 		case rival.Suspect || best.Suspect: // ChooseHistories settles the copies of a stopped loglet
 		case len(ours) < t.quorum() && (k == clash || rival.Committed > shared):
 			return best, fmt.Errorf("%w: nodes %s and nodes %s have different records in %s from offset %d on, and neither is a majority; %s",
-				ErrTwoHistories, phrase.IDs(ours), phrase.IDs(theirs), best.Name(), shared, howToChoose)
+				ErrTwoHistories, humanize.IDs(ours), humanize.IDs(theirs), best.Name(), shared, howToChoose)
 		}
 	}
 	return best, nil

@@ -3,7 +3,7 @@ package admin
 import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/view/commits"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -16,7 +16,7 @@ type Chain interface {
 	// Overview describes the log, given its members. Without members it lists no observers.
 	Overview(members []consensus.Member) switching.Overview
 	// Logs says whether the metadata log and the node's loglets commit.
-	Logs() commits.Logs
+	Logs() commitstatus.Logs
 }
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/view/commits"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -17,7 +17,7 @@ type preparing []chain.Running
 
 func (p preparing) Observer() bool           { return len(p) == 0 }
 func (p preparing) Running() []chain.Running { return p }
-func (preparing) Logs() commits.Logs         { return commits.Logs{} }
+func (preparing) Logs() commitstatus.Logs    { return commitstatus.Logs{} }
 
 func (p preparing) Overview([]consensus.Member) switching.Overview {
 	return switching.Overview{Backend: "old", Generation: 3, Switch: switching.Status{Step: "prepare"}}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/view/commits"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -23,7 +23,7 @@ type ConsensusStatus struct {
 	// Error explains why Replica, Config and Peers are unknown. It is empty otherwise.
 	Error string `json:"error,omitempty"`
 	// Logs says whether the metadata log and the node's loglets commit.
-	Logs commits.Logs `json:"logs,omitzero"`
+	Logs commitstatus.Logs `json:"logs,omitzero"`
 
 	// Name is the current backend's name in the config file; Backend is what its plugin calls itself.
 	Name string `json:"name,omitempty"`

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin/archive"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // snapshotWait bounds the wait for an image that includes every acknowledged change.
@@ -51,7 +51,7 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images L
 	}
 	img := images.Current()
 	if img.ClusterID == "" { // an archive of it would describe an empty cluster
-		status, e := c.failure(fmt.Errorf("%w: this node has not read the metadata yet; if its backend cannot deliver that, see %s", consensus.ErrUnavailable, causes.LostBackendPage))
+		status, e := c.failure(fmt.Errorf("%w: this node has not read the metadata yet; if its backend cannot deliver that, see %s", consensus.ErrUnavailable, humanize.LostBackendPage))
 		c.answer(w, status, e)
 		return
 	}

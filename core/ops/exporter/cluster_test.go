@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 func groupsPage(t *testing.T, groups map[string]history.GroupLag, extents []history.Extent) (page string, samples []string) {

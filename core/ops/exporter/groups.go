@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // maxGroupPartitions bounds the pairs of a group and a partition that get series of their own. One commit to a topic

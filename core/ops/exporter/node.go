@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // Replicas is the part of replica.Manager that Topics reads.
@@ -26,7 +26,7 @@ type Topics struct {
 	// Limit is how many topics get series. The largest come first.
 	Limit int
 	// BlockedLetters are the dead letters that the node cannot write.
-	BlockedLetters []storage.BlockedLetters
+	BlockedLetters []adminapi.BlockedLetters
 }
 
 // Describe implements prometheus.Collector.
@@ -77,9 +77,9 @@ func (t Topics) collectBlockedLetters(out chan<- prometheus.Metric) {
 	showsGroup := func(name string) bool {
 		return labelValue(name) == name && t.Shows(acl.Resource{Type: acl.Group, Name: name})
 	}
-	blocked := storage.RedactBlocked(t.BlockedLetters, maxBlockedGroups, showsGroup, func(string) bool { return false })
+	blocked := adminapi.RedactBlocked(t.BlockedLetters, maxBlockedGroups, showsGroup, func(string) bool { return false })
 	if len(blocked) == 0 { // a 0 without labels tells a healthy node from one that lacks the metric
-		blocked = append(blocked, storage.BlockedLetters{})
+		blocked = append(blocked, adminapi.BlockedLetters{})
 	}
 	for _, b := range blocked {
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(b.Records), b.Group, string(b.Cause))

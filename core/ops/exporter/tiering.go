@@ -3,11 +3,11 @@ package exporter
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // Tiering collects the sums over the tiered partitions that a node leads.
-type Tiering func() storage.Tiering
+type Tiering func() adminapi.Tiering
 
 // Describe implements prometheus.Collector.
 func (Tiering) Describe(chan<- *prometheus.Desc) {}

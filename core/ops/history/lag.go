@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // Lags are the groups that a person may describe, each with only the topics that the person may describe.

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 const (
@@ -95,7 +95,7 @@ func (b *Backends) survey(ctx context.Context) surveyed {
 		for n, p := range processes {
 			all.Go(func() { s.backends[n] = b.examine(ctx, p) })
 			if age := p.client.Health().SyncAge; age >= b.StallTimeout {
-				s.stalls = append(s.stalls, causes.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, phrase.Backend(p.name, p.client.Describe().Backend)), Dir: b.Dir, Millis: age.Milliseconds()})
+				s.stalls = append(s.stalls, causes.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, humanize.Backend(p.name, p.client.Describe().Backend)), Dir: b.Dir, Millis: age.Milliseconds()})
 			}
 		}
 		all.Wait()

@@ -3,10 +3,10 @@ package status
 import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -20,7 +20,7 @@ type Log struct {
 }
 
 // Logs implements admin.Chain.
-func (v Log) Logs() commits.Logs { return v.Commits.Logs() }
+func (v Log) Logs() commitstatus.Logs { return v.Commits.Logs() }
 
 // Observer implements admin.Chain.
 func (v Log) Observer() bool {

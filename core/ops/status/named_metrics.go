@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/ops/exporter"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // NamedMetrics shows each scraper the topics and groups that it may describe. It implements admin.NamedMetrics.
@@ -29,7 +29,7 @@ type NamedMetrics struct {
 	Replicas *replica.Manager
 	History  *history.History
 
-	BlockedLetters func() []storage.BlockedLetters
+	BlockedLetters func() []adminapi.BlockedLetters
 }
 
 func (m NamedMetrics) filter(who admin.Scraper) exporter.Filter {

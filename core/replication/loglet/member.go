@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 // member is this broker's part in one loglet. The goroutine in run applies the log, and decides everything else
@@ -52,7 +52,7 @@ type member struct {
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
-	tracker commits.Tracker
+	tracker commitstatus.Tracker
 	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label

@@ -6,10 +6,10 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 // Invariant 1.
@@ -116,7 +116,7 @@ func TestFollowerSavesWhatTheLeaderCallsStable(t *testing.T) {
 		b.pass(interval)
 		b.want("snapshots", "2")
 		b.want("slot 1", "settle 2")
-		equal(b, "status", b.set.Status(), []Status{{ID: theLoglet, Backend: "raft", Leader: 2, Terms: 1, Partitions: 2, State: commits.Committing, Applied: 2, AppliedBytes: want.Bytes}})
+		equal(b, "status", b.set.Status(), []Status{{ID: theLoglet, Backend: "raft", Leader: 2, Terms: 1, Partitions: 2, State: commitstatus.Committing, Applied: 2, AppliedBytes: want.Bytes}})
 
 		b.stop()
 		b.commit(appendOf(1, "c"))

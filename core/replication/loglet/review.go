@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 // maxHandOvers is how often a leader tries to hand over to the preferred leader before it stays.
@@ -22,12 +22,12 @@ const maxHandOvers = 3
 type outbox struct {
 	toLeader, toController, toBackend, toProcess *caller
 
-	due        bool          // a report is due even if nothing has been synced
-	synced     uint64        // in the last report
-	applied    uint64        // at the last review
-	stuck      commits.Spell // the backend's leader is this member, unready and not applying
-	hidden     commits.Spell // this member leads while clients are not told of its broker
-	handedOver time.Time     // when the last hand-over began
+	due        bool               // a report is due even if nothing has been synced
+	synced     uint64             // in the last report
+	applied    uint64             // at the last review
+	stuck      commitstatus.Spell // the backend's leader is this member, unready and not applying
+	hidden     commitstatus.Spell // this member leads while clients are not told of its broker
+	handedOver time.Time          // when the last hand-over began
 	refusals   *atomic.Int32
 }
 
@@ -67,14 +67,14 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	status := Status{
 		ID: m.id, Backend: m.loglet.Backend, Leader: m.view.Leader, Terms: m.machine.terms, Partitions: len(m.machine.slots),
 		Applied: m.machine.index, AppliedBytes: m.machine.bytes, RetainedBytes: m.machine.bytes - backlog.saved.bytes, Broken: progress.Broken,
-		State: m.tracker.Observe(func() commits.Sample { return m.sample(lead) }),
+		State: m.tracker.Observe(func() commitstatus.Sample { return m.sample(lead) }),
 	}
 	m.status.Store(&status)
 }
 
 // sample shows a leader only if the partitions can use one, or if the first entry of its term is still to come.
-func (m *member) sample(lead consensus.Leadership) commits.Sample {
-	s := commits.Sample{
+func (m *member) sample(lead consensus.Leadership) commitstatus.Sample {
+	s := commitstatus.Sample{
 		Applied: m.machine.gate, Lead: lead, Proposing: m.term != nil && m.term.pipeline.proposing(), Outdated: m.machine.terms < m.loglet.Terms,
 	}
 	unusable := m.view.Leader == metadata.NoLeader && lead.Term <= m.machine.gate.Term

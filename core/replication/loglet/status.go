@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 // Status is a loglet as one member sees it. It is at most Config.ReportInterval old.
@@ -16,7 +16,7 @@ type Status struct {
 	Leader     int32 // metadata.NoLeader if none is known
 	Terms      int32
 	Partitions int
-	State      commits.State
+	State      commitstatus.State
 
 	Applied       uint64 // the last index applied
 	AppliedBytes  int64  // in the entries up to it

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/logletstate"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 // Invariant 2.
@@ -114,16 +114,16 @@ func TestCheckpointAfterASealIsAwaitedToo(t *testing.T) {
 
 func TestAnIdleTermShowsWhetherItCommits(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.cfg.ProveAfter = commits.ProveAfter
+		b.cfg.ProveAfter = commitstatus.ProveAfter
 		b.fail("propose", consensus.ErrOverloaded)
 		b.startUnder(1)
-		equal(b, "at first", b.set.Status()[0].State, commits.Committing)
+		equal(b, "at first", b.set.Status()[0].State, commitstatus.Committing)
 		b.fence(2, 3) // so that it has no successor
 		b.pass(8 * time.Second)
-		equal(b, "while proposals fail", b.set.Status()[0].State, commits.NoCommits)
+		equal(b, "while proposals fail", b.set.Status()[0].State, commitstatus.NoCommits)
 		b.fail("propose", nil)
 		b.pass(2 * interval)
-		equal(b, "afterwards", b.set.Status()[0].State, commits.Committing)
+		equal(b, "afterwards", b.set.Status()[0].State, commitstatus.Committing)
 		equal(b, "entries", b.lastIndex(), 2)
 		equal(b, "broken", b.set.Status()[0].Broken, "")
 	})

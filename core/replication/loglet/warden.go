@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
-	"github.com/quorate/quorate/core/view/commits"
 )
 
 const (
@@ -27,10 +27,10 @@ type warden struct {
 	member *member // only the parts that are safe for concurrent use
 	log    *slog.Logger
 
-	unready  commits.Spell // the member leads without having committed the term's first entry, or without a majority
-	attempts int           // to step down, since the last quiet spell
-	failures int           // of those, in a row
-	tried    time.Time     // when the last one ended
+	unready  commitstatus.Spell // the member leads without having committed the term's first entry, or without a majority
+	attempts int                // to step down, since the last quiet spell
+	failures int                // of those, in a row
+	tried    time.Time          // when the last one ended
 }
 
 // A stepDownInput is what a warden knows about its leader at one instant.
@@ -54,7 +54,7 @@ func (w *warden) run(ctx context.Context) {
 		}
 		backend, _ := w.member.feed.process.backend.Get()
 		if backend == nil {
-			w.unready = commits.Spell{}
+			w.unready = commitstatus.Spell{}
 			continue
 		}
 		now := time.Now()

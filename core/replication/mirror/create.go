@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 const maxPatterns = 1000

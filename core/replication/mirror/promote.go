@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
-	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // promotion makes topics of one mirror writable.

@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/offsets"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // ApplyRestore answers backups.Apply. Even after an empty change, this broker's image is as new as the controller's.

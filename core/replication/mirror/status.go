@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
-	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // question and answer are the arguments and the result of reportsCall.

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -30,7 +30,7 @@ func wantAside(t *testing.T, m *Manager, want ...string) {
 	entries, err := m.aside.List()
 	var got []string
 	for _, e := range entries {
-		page, readErr := m.aside.Read(e, storage.Cursor{})
+		page, readErr := m.aside.Read(e, adminapi.Cursor{})
 		var offsets []int64
 		for b := range record.Split(page.Batches) {
 			offsets = append(offsets, b.BaseOffset())

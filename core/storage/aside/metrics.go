@@ -3,7 +3,7 @@ package aside
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 var (
@@ -20,7 +20,7 @@ func (*Store) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (s *Store) Collect(ch chan<- prometheus.Metric) {
 	entries, _ := s.List() // the cluster's health reports the error; here it would fail the whole scrape
-	sum := storage.Summarize(entries)
+	sum := adminapi.Summarize(entries)
 	ch <- prometheus.MustNewConstMetric(entriesDesc, prometheus.GaugeValue, float64(sum.Entries-sum.NoRecords))
 	ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.GaugeValue, float64(sum.Bytes))
 }

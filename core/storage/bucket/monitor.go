@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const (
@@ -31,9 +31,9 @@ type Monitor struct {
 	store   Store
 	log     *slog.Logger
 	suspect chan struct{}
-	state   atomic.Pointer[storage.ObjectStore] // written by Run
-	hazard  atomic.Pointer[Hazard]              // likewise
-	written atomic.Pointer[string]              // the name of the latest upload
+	state   atomic.Pointer[adminapi.ObjectStore] // written by Run
+	hazard  atomic.Pointer[Hazard]               // likewise
+	written atomic.Pointer[string]               // the name of the latest upload
 
 	seconds       *prometheus.HistogramVec
 	errors, bytes *prometheus.CounterVec
@@ -53,13 +53,13 @@ func NewMonitor(store Store, log *slog.Logger, registry prometheus.Registerer) *
 		failing: metrics.NewGauge(prometheus.GaugeOpts{Name: "quorate_object_store_failing", Help: "1 if the node's latest check of the object store failed."}),
 	}
 	if store != nil {
-		m.state.Store(&storage.ObjectStore{})
+		m.state.Store(&adminapi.ObjectStore{})
 	}
 	return m
 }
 
 // State returns the result of the latest check, or nil if there is no store.
-func (m *Monitor) State() *storage.ObjectStore { return m.state.Load() }
+func (m *Monitor) State() *adminapi.ObjectStore { return m.state.Load() }
 
 // Hazard implements Inspector with the result of the latest check.
 func (m *Monitor) Hazard(context.Context) (_ Hazard, known bool) {
@@ -111,13 +111,13 @@ func (m *Monitor) check(ctx context.Context) (works bool) {
 	switch worked := m.State().Error == ""; {
 	case ctx.Err() != nil:
 	case err != nil:
-		m.state.Store(&storage.ObjectStore{Marks: marks, Error: err.Error()})
+		m.state.Store(&adminapi.ObjectStore{Marks: marks, Error: err.Error()})
 		m.failing.Set(1)
 		if worked {
 			m.log.Error("cannot use the object store; tiered topics keep their new records on disk", "error", err)
 		}
 	default:
-		m.state.Store(&storage.ObjectStore{Marks: marks, Hazard: m.hazard.Load().Description})
+		m.state.Store(&adminapi.ObjectStore{Marks: marks, Hazard: m.hazard.Load().Description})
 		m.failing.Set(0)
 		if !worked {
 			m.log.Info("the object store works again")

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/view/commits"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 )
 
 // Kind is a kind of fault.
@@ -90,7 +90,7 @@ func (e Evidence) Leader() (broker int32, ok bool) {
 }
 
 // Logs says whether the cluster's logs commit.
-func (e Evidence) Logs() (all commits.Logs) {
+func (e Evidence) Logs() (all commitstatus.Logs) {
 	for _, v := range e.Views {
 		all.Add(v.Logs)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // cluster is evidence under construction, of nodes whose links all work.
@@ -188,11 +189,11 @@ func TestOnlyPassingFaultsOfAPluginAdviseWaiting(t *testing.T) {
 	}{
 		"restarting":                   {func(b *Backend) { b.State, b.LastExit = "backoff", "killed" }, "does not run", "wait a moment"},
 		"hanging once":                 {func(b *Backend) { b.State = "hung" }, "hangs", "wait a moment"},
-		"failing":                      {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", LeaveAdvice},
-		"between two crashes":          {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", LeaveAdvice},
-		"a store that is away":         {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", AwayStoreAdvice},
-		"a loss in other words":        {store(consensus.StoreLost, "it no longer has the (hidden)"), "has lost entries", LostStoreAdvice},
-		"the words of a loss":          {store(consensus.StoreUnreachable, "the proxy no longer has the login"), "cannot use its store", AwayStoreAdvice},
+		"failing":                      {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", humanize.LeaveAdvice},
+		"between two crashes":          {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", humanize.LeaveAdvice},
+		"a store that is away":         {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", humanize.AwayStoreAdvice},
+		"a loss in other words":        {store(consensus.StoreLost, "it no longer has the (hidden)"), "has lost entries", humanize.LostStoreAdvice},
+		"the words of a loss":          {store(consensus.StoreUnreachable, "the proxy no longer has the login"), "cannot use its store", humanize.AwayStoreAdvice},
 		"a slow store":                 {store(consensus.StoreSlow, "late"), "cannot use its store", "election_timeout"},
 		"the cost of a longer timeout": {store(consensus.StoreSlow, "late"), "cannot use its store", "restart all nodes together, which interrupts"},
 		"a store that refuses":         {store(consensus.StoreRefusing, "full"), "cannot use its store", "objects to"},

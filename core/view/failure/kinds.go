@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,12 +22,6 @@ func IsUnavailable(err error) bool {
 // HasMembers reports whether a commit from outside a group was refused because the group has members.
 func HasMembers(err error) bool {
 	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress)
-}
-
-// LacksAPI reports whether the client did not send a request because the broker does not offer it.
-// The client does not export that error.
-func LacksAPI(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "broker is too old")
 }
 
 // IsHangUp reports whether the other end accepted a connection, and then closed it.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // namedAside is how many partitions or logs a problem names.
@@ -16,7 +16,7 @@ const namedAside = 3
 func nothingAside(f Facts) (problems []string) {
 	for _, r := range f.Storage {
 		if r.Aside.Entries > r.Aside.NoRecords {
-			problems = append(problems, fmt.Sprintf("broker %d has set aside %s of %s: see quorate aside list", r.Broker, phrase.Bytes(r.Aside.Bytes), origins(r.Aside)))
+			problems = append(problems, fmt.Sprintf("broker %d has set aside %s of %s: see quorate aside list", r.Broker, humanize.Bytes(r.Aside.Bytes), origins(r.Aside)))
 		}
 		if r.Error != "" {
 			problems = append(problems, fmt.Sprintf("broker %d did not report on its disk: %s", r.Broker, r.Error))
@@ -25,14 +25,14 @@ func nothingAside(f Facts) (problems []string) {
 	return problems
 }
 
-func origins(s storage.AsideSummary) string {
+func origins(s adminapi.AsideSummary) string {
 	var names []string
 	for _, e := range s.Largest {
 		name := e.Name
 		switch {
 		case e.Topic != "":
 			name = fmt.Sprintf("%s-%d", e.Topic, e.Partition)
-		case e.Kind == storage.BackendLog:
+		case e.Kind == adminapi.BackendLog:
 			name = "former consensus logs"
 		}
 		if !slices.Contains(names, name) {

@@ -14,11 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const (
@@ -176,7 +177,7 @@ func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, r
 // askLive returns the versions and the storage reports of the brokers that are not fenced.
 func askLive(
 	ctx context.Context, brokers []kmsg.DescribeClusterResponseBroker, broker func(id int) kmsg.Requestor,
-) (map[int32]*kmsg.ApiVersionsResponse, []storage.Report) {
+) (map[int32]*kmsg.ApiVersionsResponse, []adminapi.Report) {
 	versions := map[int32]*kmsg.ApiVersionsResponse{}
 	asking, cancel := patiently(ctx, leaderWait)
 	defer cancel()
@@ -195,7 +196,7 @@ func askLive(
 		})
 	}
 	asked.Wait()
-	return versions, storage.Ask(ctx, slices.Sorted(maps.Keys(versions)), broker)
+	return versions, view.AskReports(ctx, slices.Sorted(maps.Keys(versions)), broker)
 }
 
 func askMinISR(ctx context.Context, client kmsg.Requestor, topics kadm.TopicDetails) (map[string]int, error) {

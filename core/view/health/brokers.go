@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const (
@@ -126,7 +126,7 @@ func sharedAddresses(brokers []kmsg.DescribeClusterResponseBroker) []causes.Shar
 // declined reports whether a broker has answered, but does not offer a call or does not let this client make it.
 func declined(err error) bool {
 	_, refused := errors.AsType[*kerr.Error](err)
-	return refused || errors.Is(err, storage.ErrUnsupported)
+	return refused || errors.Is(err, adminapi.ErrUnsupported)
 }
 
 // dropForeignViews counts a fenced broker as silent if another cluster answers at its address. A copy of a cluster has

@@ -4,28 +4,28 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
 // Node 1 is named as the leader of both logs throughout.
 func TestALeaderIsNotEnough(t *testing.T) {
 	for name, tt := range map[string]struct {
-		states  []commits.State // by node
+		states  []commitstatus.State // by node
 		problem string
 	}{
-		"a follower is cut off":           {[]commits.State{commits.Committing, commits.NoLeader}, ""},
-		"and the leader is older":         {[]commits.State{"", commits.NoLeader}, ""},
-		"the leader waits":                {[]commits.State{commits.NoCommits, commits.Committing}, "commits nothing"},
-		"the leader has just given it up": {[]commits.State{commits.NoLeader, commits.NoLeader}, "has no leader"},
+		"a follower is cut off":           {[]commitstatus.State{commitstatus.Committing, commitstatus.NoLeader}, ""},
+		"and the leader is older":         {[]commitstatus.State{"", commitstatus.NoLeader}, ""},
+		"the leader waits":                {[]commitstatus.State{commitstatus.NoCommits, commitstatus.Committing}, "commits nothing"},
+		"the leader has just given it up": {[]commitstatus.State{commitstatus.NoLeader, commitstatus.NoLeader}, "has no leader"},
 	} {
 		f := healthy()
 		carry(&f, replication.State{Now: "raft"}, 1, replication.Member{InSync: true})
 		f.Evidence.Views = map[int32]causes.View{}
 		for i, state := range tt.states {
 			id := int32(i + 1)
-			f.Evidence.Views[id] = causes.View{Broker: id, Logs: commits.Logs{Metadata: state, Loglets: map[uint64]commits.State{2: state}}}
+			f.Evidence.Views[id] = causes.View{Broker: id, Logs: commitstatus.Logs{Metadata: state, Loglets: map[uint64]commitstatus.State{2: state}}}
 		}
 		for _, found := range Judge(f).Findings {
 			if found.Rule != "metadata-leader" && found.Rule != "loglet-leaders" {

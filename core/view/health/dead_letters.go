@@ -4,19 +4,19 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // deadLetters reports the share groups whose records wait for their dead letters. The rule only warns, because the
 // settings of one group must not hold up a rolling restart.
 func deadLetters(f Facts) (problems []string) {
-	var all []storage.BlockedLetters
+	var all []adminapi.BlockedLetters
 	for _, r := range f.Storage {
 		all = append(all, r.DeadLetters...)
 	}
-	for _, b := range storage.SumBlocked(all) {
-		letters := phrase.Plural(b.Records, "dead letter")
+	for _, b := range adminapi.SumBlocked(all) {
+		letters := humanize.Plural(b.Records, "dead letter")
 		if b.Group == "" {
 			problems = append(problems, fmt.Sprintf("groups that are not listed, or that you may not describe, cannot write %s (%s)", letters, b.Cause))
 			continue
@@ -30,26 +30,26 @@ func deadLetters(f Facts) (problems []string) {
 	return problems
 }
 
-func explainLetters(c storage.LetterCause, topic string) (cause, remedy string) {
+func explainLetters(c adminapi.LetterCause, topic string) (cause, remedy string) {
 	const enable = " --config errors.deadletterqueue.group.enable=true"
 	switch c {
-	case storage.LettersMissing:
+	case adminapi.LettersMissing:
 		return "topic " + topic + " does not exist", "run quorate topic create " + topic + enable
-	case storage.LettersNotEnabled:
+	case adminapi.LettersNotEnabled:
 		return "topic " + topic + " is not enabled for them", "run quorate topic alter " + topic + enable
-	case storage.LettersWrongName:
+	case adminapi.LettersWrongName:
 		return "the name " + topic + " is not allowed", "change the group's errors.deadletterqueue.topic.name, or the brokers' errors.deadletterqueue.topic.name.prefix"
-	case storage.LettersNoLeader:
+	case adminapi.LettersNoLeader:
 		return "topic " + topic + " has a partition without a leader that answers", "start its brokers"
-	case storage.LettersFewReplicas:
+	case adminapi.LettersFewReplicas:
 		return "topic " + topic + " has too few replicas in sync", "start its brokers, or lower its min.insync.replicas"
-	case storage.LettersFull:
+	case adminapi.LettersFull:
 		return "topic " + topic + " is on a full disk", "free space as the rule " + SpaceRule + " says"
-	case storage.LettersTooLarge:
+	case adminapi.LettersTooLarge:
 		return "even their headers are too large for topic " + topic, "raise the topic's max.message.bytes"
-	case storage.LettersUnreadable:
+	case adminapi.LettersUnreadable:
 		return "a record of topic " + topic + " cannot be read", "see the rules no-damage and object-store"
-	case storage.LettersUnconfirmed:
+	case adminapi.LettersUnconfirmed:
 		return "a broker cannot confirm that the group no longer has a dead-letter topic", "see the rule metadata-leader"
 	default:
 		return "topic " + topic + " refuses them", "change that topic, or the group's errors.deadletterqueue.topic.name"

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/commits"
-	"github.com/quorate/quorate/core/view/mirrors"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // State is the result of a rule.
@@ -52,13 +52,13 @@ type Report struct {
 	// Unanswered lists the brokers that did not answer. Without a leader they are not fenced.
 	Unanswered []int32 `json:"-"`
 	// Logs says whether the metadata log and the loglets commit.
-	Logs commits.Logs `json:"logs,omitzero"`
+	Logs commitstatus.Logs `json:"logs,omitzero"`
 	// Log is nil if no broker has reported it.
 	Log *switching.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
 	Loglets []replication.Loglet `json:"loglets,omitempty"`
 	// Storage is what the live brokers report about their disks.
-	Storage []storage.Report `json:"storage,omitempty"`
+	Storage []adminapi.Report `json:"storage,omitempty"`
 }
 
 // Unreachable is the report on a cluster that does not answer.
@@ -94,7 +94,7 @@ type Facts struct {
 	// Versions holds the versions that the live brokers support.
 	Versions map[int32]*kmsg.ApiVersionsResponse
 	// Storage holds the reports of the live brokers, by id.
-	Storage []storage.Report
+	Storage []adminapi.Report
 	// Mirrors is empty if the client may not describe them, or if there is a MirrorsError.
 	Mirrors      []mirrors.Status
 	MirrorsError error
@@ -184,7 +184,7 @@ func Judge(f Facts) Report {
 				found.State = Failed
 			}
 		case SpaceRule:
-			if slices.ContainsFunc(f.Storage, func(r storage.Report) bool { return r.Space.Full }) {
+			if slices.ContainsFunc(f.Storage, func(r adminapi.Report) bool { return r.Space.Full }) {
 				found.State = Failed
 			}
 		}
@@ -197,12 +197,12 @@ func Judge(f Facts) Report {
 
 func metadataLeader(f Facts) []string {
 	switch state := f.Evidence.Logs().Metadata; {
-	case state == commits.NoCommits:
+	case state == commitstatus.NoCommits:
 		return []string{"the metadata log " + state.Problem()}
 	case f.QuorumError != nil:
 		return []string{"the leader of the metadata log is not known: " + f.QuorumError.Error()}
-	case f.Quorum.LeaderID < 0, state == commits.NoLeader && f.Evidence.Views[f.Quorum.LeaderID].Logs.Metadata == state:
-		return []string{"the metadata log " + commits.NoLeader.Problem()}
+	case f.Quorum.LeaderID < 0, state == commitstatus.NoLeader && f.Evidence.Views[f.Quorum.LeaderID].Logs.Metadata == state:
+		return []string{"the metadata log " + commitstatus.NoLeader.Problem()}
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func voterProblem(f Facts, v kmsg.DescribeQuorumResponseTopicPartitionReplicaSta
 	case v.ReplicaID == q.LeaderID && lag <= 0: // a node that has lost its disk may have a former replica, too
 		return ""
 	case observes(f, v.ReplicaID):
-		return switching.DescribeLostVoter(v.ReplicaID)
+		return humanize.DescribeLostVoter(v.ReplicaID)
 	case v.LogEndOffset < 0: // the backend does not report its peers, so only the rules on brokers can tell
 		return ""
 	case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > maxSilence.Milliseconds():
@@ -393,5 +393,5 @@ func featureLevel(f Facts) (problems []string) {
 
 // ids formats broker ids for display: [1,2,3].
 func ids(list []int32) string {
-	return "[" + phrase.IDs(list) + "]"
+	return "[" + humanize.IDs(list) + "]"
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/switching"
@@ -108,9 +109,9 @@ func TestJudge(t *testing.T) {
 		}, true, nil},
 		{"a fixed member has lost its disk", func(f *Facts) {
 			f.Log = &switching.Overview{Observers: []switching.Observer{{Broker: 3, Replica: 4}}}
-			f.Evidence.Views = map[int32]causes.View{3: {Broker: 3, MissingVote: switching.DescribeLostVoter(3)}}
+			f.Evidence.Views = map[int32]causes.View{3: {Broker: 3, MissingVote: humanize.DescribeLostVoter(3)}}
 		}, false, []string{
-			"metadata-voters failed: " + switching.DescribeLostVoter(3) + "; 2 of 3 voters available: no further voter may fail",
+			"metadata-voters failed: " + humanize.DescribeLostVoter(3) + "; 2 of 3 voters available: no further voter may fail",
 		}},
 		{"a voter lags", func(f *Facts) { f.Quorum.CurrentVoters[1].LogEndOffset = 10 }, false, []string{
 			"metadata-voters failed: the voter on node 2 is 4990 entries behind; 2 of 3 voters available: no further voter may fail",

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // maxMirrorWait is how long a mirrored partition may wait. A leader on either side is replaced sooner.

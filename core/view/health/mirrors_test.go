@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 func TestMirrorsFollowing(t *testing.T) {

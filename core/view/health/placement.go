@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // PlacementRule fails if the controller would refuse a topic with the default settings, or an internal topic. The clients
@@ -24,7 +24,7 @@ func topicsCreatable(f Facts) (problems []string) {
 	open, cordoned := openBrokers(f)
 	why, remedy := "", "add a broker"
 	if len(cordoned) > 0 {
-		why, remedy = ofBrokers(cordoned, ", because a drain has cordoned %s"), fmt.Sprintf("run quorate broker drain %s --undo, add a broker", phrase.IDs(cordoned))
+		why, remedy = ofBrokers(cordoned, ", because a drain has cordoned %s"), fmt.Sprintf("run quorate broker drain %s --undo, add a broker", humanize.IDs(cordoned))
 	}
 	for _, s := range shortfalls(f) {
 		verb := "may fail to be created"
@@ -32,7 +32,7 @@ func topicsCreatable(f Facts) (problems []string) {
 			verb = "cannot be created"
 		}
 		problems = append(problems, fmt.Sprintf("%s %s: %s is %d on %s, but only %s can take replicas%s; %s, or lower that setting and restart those brokers one at a time",
-			s.Topic, verb, s.Setting, s.Replicas, ofBrokers(s.brokers, "%s"), phrase.Plural(len(open), "broker"), why, remedy))
+			s.Topic, verb, s.Setting, s.Replicas, ofBrokers(s.brokers, "%s"), humanize.Plural(len(open), "broker"), why, remedy))
 	}
 	return problems
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -54,7 +54,7 @@ func rackLoss(f Facts) []string {
 	for _, t := range usersFirst(f.Topics) {
 		if e := exposureOf(f, r, t); e.partitions > 0 {
 			problems = append(problems, fmt.Sprintf("%s: the loss of %s would stop %d of %s, leaving %d of %d replicas where %d must be in sync; %s",
-				t.Topic, anyOf(e.racks), e.partitions, phrase.Plural(len(t.Partitions), "partition"), e.left, e.replicas, e.needed, e.remedy(capacity)))
+				t.Topic, anyOf(e.racks), e.partitions, humanize.Plural(len(t.Partitions), "partition"), e.left, e.replicas, e.needed, e.remedy(capacity)))
 		}
 	}
 	return problems
@@ -72,7 +72,7 @@ func votersInOneRack(f Facts, r racks) (problems []string) {
 	for _, rack := range slices.Sorted(maps.Keys(counts)) {
 		if 2*counts[rack] >= len(voters) {
 			problems = append(problems, fmt.Sprintf("the loss of %s would stop the metadata log, by taking %d of %s; use three racks or more, with fewer than half of the voters in each",
-				anyOf([]string{rack}), counts[rack], phrase.Plural(len(voters), "voter")))
+				anyOf([]string{rack}), counts[rack], humanize.Plural(len(voters), "voter")))
 		}
 	}
 	return problems

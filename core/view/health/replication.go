@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core/view/commits"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -40,9 +40,9 @@ func logletLeaders(f Facts) (problems []string) {
 	states := f.Evidence.Logs().Loglets
 	for _, l := range carrying(f.Replication) {
 		switch state := states[l.ID]; {
-		case state == commits.NoCommits:
+		case state == commitstatus.NoCommits:
 			problems = append(problems, fmt.Sprintf("loglet %d of %s %s", l.ID, l.Name(), state.Problem()))
-		case l.Leader < 0, state == commits.NoLeader && f.Evidence.Views[l.Leader].Logs.Loglets[l.ID] == state:
+		case l.Leader < 0, state == commitstatus.NoLeader && f.Evidence.Views[l.Leader].Logs.Loglets[l.ID] == state:
 			problems = append(problems, fmt.Sprintf("loglet %d of %s has no leader; it needs %d of brokers %s", l.ID, l.Name(), len(l.Members)/2+1, ids(l.Brokers())))
 		}
 	}
@@ -67,7 +67,7 @@ func memberProblem(m replication.Member) string {
 	case m.LagBytes < 0:
 		return "is out of sync, and its lag is not known"
 	}
-	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", phrase.Plural(m.LagBytes, "byte"), replication.Millis(m.LagMillis), replication.Millis(m.SilentMillis))
+	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", humanize.Plural(m.LagBytes, "byte"), replication.Millis(m.LagMillis), replication.Millis(m.SilentMillis))
 }
 
 func topicBackends(f Facts) (problems []string) {

@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -28,10 +28,10 @@ func singleCopies(f Facts) (problems []string) {
 			continue
 		}
 		problems = append(problems, fmt.Sprintf("%s: the records of %s are on one broker only; run quorate topic alter %s --replicas %d",
-			t.Topic, phrase.Plural(single, "partition"), t.Topic, room))
+			t.Topic, humanize.Plural(single, "partition"), t.Topic, room))
 	}
 	if n := f.hidden().Single; n > 0 && room > 1 {
-		problems = append(problems, phrase.Plural(n, "partition")+" of topics that you may not describe: one replica")
+		problems = append(problems, humanize.Plural(n, "partition")+" of topics that you may not describe: one replica")
 	}
 	return problems
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // stoppedTopicsShown bounds the topics that a problem names.
@@ -16,14 +16,14 @@ const stoppedTopicsShown = 10
 
 // logsAgree names each log that is stopped, with the earliest difference that any broker knows of.
 func logsAgree(f Facts) (problems []string) {
-	var all []storage.StoppedLog
+	var all []adminapi.StoppedLog
 	for _, r := range f.Storage {
 		all = append(all, r.Stopped...)
 	}
-	slices.SortFunc(all, func(a, b storage.StoppedLog) int {
+	slices.SortFunc(all, func(a, b adminapi.StoppedLog) int {
 		return cmp.Or(cmp.Compare(a.Loglet, b.Loglet), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Broker, b.Broker))
 	})
-	for _, s := range slices.CompactFunc(all, func(a, b storage.StoppedLog) bool { return a.Loglet == b.Loglet }) {
+	for _, s := range slices.CompactFunc(all, func(a, b adminapi.StoppedLog) bool { return a.Loglet == b.Loglet }) {
 		log := "the metadata log"
 		if s.Loglet != 0 {
 			log = fmt.Sprintf("loglet %d%s", s.Loglet, topicsOn(f.Replication, s.Loglet))

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 func TestEachStoppedLogIsNamedOnce(t *testing.T) {
@@ -14,10 +14,10 @@ func TestEachStoppedLogIsNamedOnce(t *testing.T) {
 	}
 	got := logsAgree(Facts{
 		Replication: replication.Report{Topics: map[string]replication.Topic{"b": on(4), "a": on(4), "other": on(5)}},
-		Storage: []storage.Report{
-			{Stopped: []storage.StoppedLog{{Loglet: 4, Backend: "mine", Index: 9, Broker: 1, Reason: "later"}}},
+		Storage: []adminapi.Report{
+			{Stopped: []adminapi.StoppedLog{{Loglet: 4, Backend: "mine", Index: 9, Broker: 1, Reason: "later"}}},
 			{},
-			{Stopped: []storage.StoppedLog{{Loglet: 4, Backend: "mine", Index: 7, Broker: 3, Reason: "first"}, {Backend: "yours", Index: 8, Broker: 2, Reason: "why"}}},
+			{Stopped: []adminapi.StoppedLog{{Loglet: 4, Backend: "mine", Index: 7, Broker: 3, Reason: "first"}, {Backend: "yours", Index: 8, Broker: 2, Reason: "why"}}},
 		},
 	})
 	want := []string{

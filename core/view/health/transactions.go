@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // forgottenTransactions names each broker's latest abort. It only warns, because consumers are no longer held up.
@@ -20,7 +20,7 @@ func forgottenTransactions(f Facts) (problems []string) {
 		}
 		others := ""
 		if n := len(r.Forgotten) - 1; n > 0 {
-			others = fmt.Sprintf(" (its log names %s)", phrase.Plural(n, "earlier one"))
+			others = fmt.Sprintf(" (its log names %s)", humanize.Plural(n, "earlier one"))
 		}
 		problems = append(problems, fmt.Sprintf("broker %d aborted %s at %s, because its coordinator had forgotten it%s; see docs/operations/transactions.md",
 			r.Broker, what, last.Aborted.Format(time.RFC3339), others))

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // NeedsPermission is the Finding.Unchecked of the rules that a client may not check.
@@ -48,7 +48,7 @@ func (u *Unseen) addBrokers(f Facts) {
 		if f.Versions[id] == nil {
 			u.Silent = append(u.Silent, id)
 		}
-		if !slices.ContainsFunc(f.Storage, func(r storage.Report) bool { return r.Broker == id && r.Error == "" }) {
+		if !slices.ContainsFunc(f.Storage, func(r adminapi.Report) bool { return r.Broker == id && r.Error == "" }) {
 			u.Storage = append(u.Storage, id)
 		}
 	}
@@ -85,7 +85,7 @@ func hiddenProblems(rule string, h replication.Hidden) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s of topics that you may not describe: %s", phrase.Plural(n, "partition"), what)}
+	return []string{fmt.Sprintf("%s of topics that you may not describe: %s", humanize.Plural(n, "partition"), what)}
 }
 
 // withUnchecked keeps a rule from passing on facts that are missing. It warns, because exit codes depend only on what was
@@ -96,7 +96,7 @@ func withUnchecked(found Finding, f Facts) Finding {
 		found.State, found.Problems = Warning, []string{notChecked + why}
 	}
 	if why == "" && perBroker {
-		why = ofBrokers(f.Unseen.Fenced, "%s, which "+phrase.IsOrAre(len(f.Unseen.Fenced))+" fenced")
+		why = ofBrokers(f.Unseen.Fenced, "%s, which "+humanize.IsOrAre(len(f.Unseen.Fenced))+" fenced")
 	}
 	found.Unchecked = why
 	return found
@@ -152,12 +152,12 @@ func when(holds bool, why string) string {
 // MissesAnswers reports whether a broker that is not fenced has failed to answer, so that asking again may show more.
 func (r Report) MissesAnswers() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.HasSuffix(f.Unchecked, noAnswer) }) ||
-		slices.ContainsFunc(r.Storage, func(s storage.Report) bool { return s.Error != "" })
+		slices.ContainsFunc(r.Storage, func(s adminapi.Report) bool { return s.Error != "" })
 }
 
 // ofBrokers puts brokers into a sentence, or returns "" if there are none.
 func ofBrokers(brokers []int32, sentence string) string {
-	return when(len(brokers) > 0, fmt.Sprintf(sentence, "broker"+when(len(brokers) > 1, "s")+" "+phrase.IDs(brokers)))
+	return when(len(brokers) > 0, fmt.Sprintf(sentence, "broker"+when(len(brokers) > 1, "s")+" "+humanize.IDs(brokers)))
 }
 
 func isOutOfSync(p kadm.PartitionDetail) bool { return len(p.ISR) < len(p.Replicas) }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/commits"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 const notChecked = "not checked: "
@@ -49,16 +49,16 @@ func (r Report) Verdict() string {
 		return "The cluster's health is not known: it could not be asked."
 	case slices.Equal(failed, []string{NodesRule}) && len(r.Causes) == 1 && r.Causes[0].Kind == causes.Address:
 		return "The cluster is not healthy: several brokers have the same address."
-	case r.Logs.Metadata == commits.NoCommits && !slices.Contains(failed, "logs-agree"):
+	case r.Logs.Metadata == commitstatus.NoCommits && !slices.Contains(failed, "logs-agree"):
 		return "The cluster is not healthy: the metadata log commits nothing."
 	case len(failed) > 0:
 		return "The cluster is not healthy: " + gravest(failed) + "."
 	case !r.Healthy:
 		return "The cluster's health is not known: checking it needs the permission to describe the cluster."
 	case unchecked > 0:
-		return "No failure was found, but " + phrase.Plural(unchecked, "rule") + " could not be checked in full" + when(warnings > 0, ", and others warn") + "."
+		return "No failure was found, but " + humanize.Plural(unchecked, "rule") + " could not be checked in full" + when(warnings > 0, ", and others warn") + "."
 	case warnings > 0:
-		return "The cluster is healthy, with " + phrase.Plural(warnings, "warning") + "."
+		return "The cluster is healthy, with " + humanize.Plural(warnings, "warning") + "."
 	}
 	return "The cluster is healthy."
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // maxListed bounds the ranges and the partitions that notes name.
@@ -47,7 +47,7 @@ func (r *Reader) Notes() []string {
 	}
 	var notes []string
 	for _, cause := range causes {
-		notes = append(notes, fmt.Sprintf("%s %s left out: %s", partitionsNamed(failed[cause]), phrase.IsOrAre(len(failed[cause])), cause))
+		notes = append(notes, fmt.Sprintf("%s %s left out: %s", partitionsNamed(failed[cause]), humanize.IsOrAre(len(failed[cause])), cause))
 	}
 	notes = append(notes, r.skipped.notes...)
 	if r.skipped.more {
@@ -75,7 +75,7 @@ func (r *Reader) OpenTransactions() string {
 }
 
 func partitionsNamed(ids []int32) string {
-	list := strings.ReplaceAll(phrase.IDs(ids[:min(len(ids), maxListed)]), ",", ", ")
+	list := strings.ReplaceAll(humanize.IDs(ids[:min(len(ids), maxListed)]), ",", ", ")
 	switch {
 	case len(ids) == 1:
 		return "partition " + list

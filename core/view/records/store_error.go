@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/view"
 )
 
 // blameStore replaces Kafka's text for a storage error, which speaks of a disk, if the offset is in the object store.
@@ -18,7 +18,7 @@ func (r *Reader) blameStore(ctx context.Context, p *Partition, offset int64, cau
 		return cause
 	}
 	dial := func(id int) kmsg.Requestor { return r.client.Broker(id) }
-	tiers, err := storage.AskTiered(ctx, r.Scope.Topic, map[int32]int32{p.ID: p.Leader}, dial)
+	tiers, err := view.AskTiered(ctx, r.Scope.Topic, map[int32]int32{p.ID: p.Leader}, dial)
 	if err != nil || len(tiers) == 0 || offset >= tiers[0].LocalStart {
 		return cause
 	}

@@ -6,7 +6,7 @@ package replication
 import (
 	"slices"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // InSyncReplicas is the mechanism that needs no backend.
@@ -121,7 +121,7 @@ type Loglet struct {
 }
 
 // Name returns what to call the loglet's backend.
-func (l Loglet) Name() string { return phrase.Backend(l.Backend, l.Plugin) }
+func (l Loglet) Name() string { return humanize.Backend(l.Backend, l.Plugin) }
 
 // Brokers returns the members' brokers.
 func (l Loglet) Brokers() []int32 {
@@ -155,4 +155,4 @@ type Trouble struct {
 }
 
 // Name returns what to call the backend.
-func (t Trouble) Name() string { return phrase.Backend(t.Backend, t.Plugin) }
+func (t Trouble) Name() string { return humanize.Backend(t.Backend, t.Plugin) }

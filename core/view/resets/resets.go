@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/lag"
-	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // Effect is what a reset changes for the group's consumers.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // Status is the state of a switch of backends. It is zero while all is quiet.
@@ -31,7 +31,7 @@ type Status struct {
 }
 
 // Name returns what to call a backend of the status.
-func (s Status) Name(backend string) string { return phrase.Backend(backend, s.Plugins[backend]) }
+func (s Status) Name(backend string) string { return humanize.Backend(backend, s.Plugins[backend]) }
 
 // Steps lists the steps of a switch in order.
 var Steps = []struct{ Name, Meaning string }{

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 const (

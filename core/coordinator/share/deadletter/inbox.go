@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // Call is the name under which a broker sends a Parcel to another's Inbox.
@@ -35,13 +35,13 @@ func (in Inbox) Append(ctx context.Context, parcel Parcel) (*Obstacle, error) {
 	topic, ok := img.TopicByID(parcel.Topic)
 	switch {
 	case !ok:
-		return &Obstacle{Cause: storage.LettersNoLeader}, nil
+		return &Obstacle{Cause: adminapi.LettersNoLeader}, nil
 	case !takesLetters(img, topic.Name): // the sender's metadata may be older
-		return &Obstacle{Cause: storage.LettersNotEnabled}, nil
+		return &Obstacle{Cause: adminapi.LettersNotEnabled}, nil
 	}
 	p, err := in.Replicas.Partition(parcel.Topic, parcel.Partition)
 	if err != nil {
-		return obstacleOf(storage.LettersNoLeader, "", err), nil
+		return obstacleOf(adminapi.LettersNoLeader, "", err), nil
 	}
 	if err := appendDurably(ctx, p, parcel.Batch); err != nil {
 		return obstacleOf(causeOf(err, p), "", err), nil
@@ -60,19 +60,19 @@ func appendDurably(ctx context.Context, p *replica.Partition, batch []byte) erro
 	return p.AwaitAcks(ctx, appended, replica.AcksAll)
 }
 
-func causeOf(err error, p *replica.Partition) storage.LetterCause {
+func causeOf(err error, p *replica.Partition) adminapi.LetterCause {
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.KafkaStorageError:
-		return storage.LettersNoLeader
+		return adminapi.LettersNoLeader
 	case protocol.NotEnoughReplicas, protocol.NotEnoughReplicasAfterAppend, protocol.RequestTimedOut:
 		if p.IsFull() {
-			return storage.LettersFull
+			return adminapi.LettersFull
 		}
-		return storage.LettersFewReplicas
+		return adminapi.LettersFewReplicas
 	case protocol.MessageTooLarge, protocol.RecordListTooLarge:
-		return storage.LettersTooLarge
+		return adminapi.LettersTooLarge
 	default:
-		return storage.LettersRefused
+		return adminapi.LettersRefused
 	}
 }
 

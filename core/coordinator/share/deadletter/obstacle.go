@@ -3,19 +3,19 @@ package deadletter
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // Obstacle says why dead letters were not written. Some of them may have been written nevertheless.
 type Obstacle struct {
-	Cause  storage.LetterCause
+	Cause  adminapi.LetterCause
 	Topic  string // that Cause concerns
 	Detail string `json:",omitempty"`
 }
 
 // obstacleOf returns an obstacle whose detail is the text of an error.
-func obstacleOf(cause storage.LetterCause, topic string, err error) *Obstacle {
+func obstacleOf(cause adminapi.LetterCause, topic string, err error) *Obstacle {
 	detail := err.Error()
 	if message := protocol.MessageOf(err); message != nil {
 		detail = *message

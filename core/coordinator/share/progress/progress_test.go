@@ -3,7 +3,7 @@ package progress
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 func TestLag(t *testing.T) {

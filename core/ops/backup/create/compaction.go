@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 const (

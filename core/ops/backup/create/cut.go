@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 // goal is the range of a partition to copy. It is valid only in the leader epoch of from.
@@ -156,7 +156,7 @@ func eachLeader(partitions []source.Partition, f func(broker int32, led []source
 // committed meanwhile.
 func (c *cut) withCommitsHeld(ctx context.Context, f func() error) error {
 	id := rand.Text()
-	tell := func(call storage.Call[backups.Held, struct{}]) error {
+	tell := func(call adminapi.Call[backups.Held, struct{}]) error {
 		return eachLeader(c.internal[settings.TransactionsTopic], func(broker int32, led []source.Partition) error {
 			h := backups.Held{ID: id}
 			for _, p := range led {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/backups"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/test/must"
 )
 

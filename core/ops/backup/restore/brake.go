@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/view"
 )
 
 // reserveOf returns how far above its floor a restore leaves a disk. At the floor, a broker refuses every producer.
@@ -30,14 +30,14 @@ func (b *brake) admit(ctx context.Context, brokers []int32, size int64) error {
 			continue
 		}
 		allowance := int64(maxAllowance) // a broker that does not answer gets no records either, until it has caught up
-		for _, report := range storage.Ask(ctx, []int32{id}, dialerOf(b.cluster)) {
+		for _, report := range view.AskReports(ctx, []int32{id}, dialerOf(b.cluster)) {
 			s := report.Space
 			room := s.Free - s.Floor - reserveOf(s.Floor)
 			if !s.IsKnown() {
 				continue
 			}
 			if room < size {
-				return remote.Slow(fmt.Errorf("the disk of broker %d is full: the restore leaves its last %s to other topics; make room", id, phrase.Bytes(s.Free)))
+				return remote.Slow(fmt.Errorf("the disk of broker %d is full: the restore leaves its last %s to other topics; make room", id, humanize.Bytes(s.Free)))
 			}
 			allowance = min(allowance, room/4) // records may be written twice, and the report may be a moment old
 		}

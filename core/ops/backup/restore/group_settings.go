@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/humanize"
 )
 
 // planGroupSettings returns the settings that the restored groups lack here, and warns of those that it leaves out. A
@@ -43,7 +43,7 @@ func (r *run) leaveOut(group string, values map[string]string, reason string) {
 	values, here := maps.Clone(values), r.state.Image.Config(resourceOf(group))
 	maps.DeleteFunc(values, func(name, value string) bool { return here[name] == value })
 	if len(values) > 0 {
-		r.warn("group %s does not get %s: %s; 'quorate group alter' changes its settings", group, phrase.Settings(values), reason)
+		r.warn("group %s does not get %s: %s; 'quorate group alter' changes its settings", group, humanize.Settings(values), reason)
 	}
 }
 

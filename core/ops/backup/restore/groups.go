@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 // offsetsPerCall limits a backups.Group to as many offsets as a coordinator writes at once.

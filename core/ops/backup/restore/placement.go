@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // takingReplicas returns the brokers that are not cordoned, in the order of their ids.
@@ -129,9 +129,9 @@ func (p *placer) noRoom(each *partition) error {
 	var left []string
 	for _, b := range p.live {
 		if room := p.room[b.ID]; room < unlimited/2 {
-			left = append(left, fmt.Sprintf("%s on broker %d", phrase.Bytes(room), b.ID))
+			left = append(left, fmt.Sprintf("%s on broker %d", humanize.Bytes(room), b.ID))
 		}
 	}
 	return fmt.Errorf("%v needs up to %s on %s, but beside any larger partitions, the room above %s is %s; make room, or restore fewer topics",
-		each.key(), phrase.Bytes(each.need()), phrase.Plural(each.topic.Replicas, "broker"), settings.DiskFloor, strings.Join(left, ", "))
+		each.key(), humanize.Bytes(each.need()), humanize.Plural(each.topic.Replicas, "broker"), settings.DiskFloor, strings.Join(left, ", "))
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 // Options say what to restore.

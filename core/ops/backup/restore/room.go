@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/view"
 )
 
 // unlimited is the room of a broker that reports none.
@@ -76,7 +76,7 @@ func (r *run) askRoom(ctx context.Context) (map[int32]int64, error) {
 			live = append(live, b.ID)
 		}
 	}
-	for _, report := range storage.Ask(ctx, live, dialerOf(r.cluster)) {
+	for _, report := range view.AskReports(ctx, live, dialerOf(r.cluster)) {
 		s := report.Space
 		if !s.IsKnown() {
 			continue
@@ -115,7 +115,7 @@ func (r *run) chargePlaced(ctx context.Context, room map[int32]int64) (unplaced 
 			for _, id := range replicas {
 				if room[id] < lacks {
 					return nil, fmt.Errorf("%v needs up to %s more on broker %d, which has room for %s above %s; make room, or delete the unfinished topics and repeat the command",
-						p.key(), phrase.Bytes(lacks), id, phrase.Bytes(room[id]), settings.DiskFloor)
+						p.key(), humanize.Bytes(lacks), id, humanize.Bytes(room[id]), settings.DiskFloor)
 				}
 				room[id] -= lacks
 			}

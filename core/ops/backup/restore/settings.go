@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 // originalDefaults returns the settings of a topic without overrides in the original cluster. If the point lacks that
@@ -83,7 +83,7 @@ func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
 func (t *Topic) describe(state remote.State, reasons map[string]string, matters func(name string) bool) {
 	t.Changes, t.Undo = nil, ""
 	if t.Replicas < t.saved.Replicas && !t.Finished {
-		t.Changes = append(t.Changes, fmt.Sprintf("%s instead of %d, for lack of brokers", phrase.Plural(t.Replicas, "replica"), t.saved.Replicas))
+		t.Changes = append(t.Changes, fmt.Sprintf("%s instead of %d, for lack of brokers", humanize.Plural(t.Replicas, "replica"), t.saved.Replicas))
 	}
 	original := map[string]string{}
 	for _, layer := range []map[string]string{t.defaults, t.saved.Inherited, t.saved.Settings} {

@@ -11,11 +11,11 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
 // Topic describes the restore of one topic.
@@ -145,7 +145,7 @@ func (r *run) checkBrokers() error {
 		needed := min(int(t.Replicas), r.state.Config(t.Name).With(t.Settings).MinISR().For(int(t.Replicas)))
 		if len(live) < needed && !t.isInProgress(r.state.Image) {
 			return fmt.Errorf("topic %s needs %d in-sync replicas, but only %s alive; start the others, or pass -c %s=%d",
-				t.Name, needed, phrase.Plural(len(live), "broker")+" "+phrase.IsOrAre(len(live)), settings.MinISR, max(1, len(live)))
+				t.Name, needed, humanize.Plural(len(live), "broker")+" "+humanize.IsOrAre(len(live)), settings.MinISR, max(1, len(live)))
 		}
 	}
 	return nil

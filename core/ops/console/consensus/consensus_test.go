@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/view/commits"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -122,7 +122,7 @@ func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 
 func TestALogThatCommitsNothingIsAProblem(t *testing.T) {
 	all := healthy()
-	all[0].Value.Log.Logs = commits.Logs{Metadata: commits.NoCommits, Loglets: map[uint64]commits.State{2: commits.NoCommits}}
+	all[0].Value.Log.Logs = commitstatus.Logs{Metadata: commitstatus.NoCommits, Loglets: map[uint64]commitstatus.State{2: commitstatus.NoCommits}}
 	if got := describeLog(all, nil, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
 		t.Errorf("the metadata log: got %+v", got)
 	}

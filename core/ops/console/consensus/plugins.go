@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // pluginRow is a plugin process.
@@ -27,10 +27,10 @@ func pluginsTable(r *frame.Request, all nodes) frame.Table[pluginRow] {
 			if b.Use != admin.CurrentBackend {
 				use = b.Use + " " + use
 			}
-			rows = append(rows, pluginRow{id, phrase.Backend(b.Name, b.Plugin.Name), b.Version, use, pluginBadge(b.Plugin), b.Plugin})
+			rows = append(rows, pluginRow{id, humanize.Backend(b.Name, b.Plugin.Name), b.Version, use, pluginBadge(b.Plugin), b.Plugin})
 		}
 		for _, b := range n.Topics.Backends {
-			rows = append(rows, pluginRow{id, phrase.Backend(b.Name, b.Plugin.Name), b.Version, "topics", pluginBadge(b.Plugin), b.Plugin})
+			rows = append(rows, pluginRow{id, humanize.Backend(b.Name, b.Plugin.Name), b.Version, "topics", pluginBadge(b.Plugin), b.Plugin})
 		}
 	}
 	return frame.NewTable(r, rows, frame.TableSpec[pluginRow]{Noun: "plugin", Prefix: "plugins-", Sort: "node", Columns: []frame.Column[pluginRow]{

@@ -12,8 +12,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // unknown stands for a figure that is not known.
@@ -101,7 +101,7 @@ func FormatBytes(n int64) string {
 	if n < 0 {
 		return unknown
 	}
-	return phrase.Bytes(n)
+	return humanize.Bytes(n)
 }
 
 // FormatRate formats a rate roughly: 0.3, 120, 1.2k. NaN is unknown.
@@ -112,7 +112,7 @@ func FormatRate(v float64) string {
 	if v > 0 && v < 0.05 {
 		return "<0.1"
 	}
-	return phrase.Scaled(v, 1000, "", "k", "M", "G")
+	return humanize.Scaled(v, 1000, "", "k", "M", "G")
 }
 
 // FormatDuration formats a duration in at most two units: 1.5 ms, 12 s, 3 min 5 s, 7 d. A negative one is unknown.
@@ -131,7 +131,7 @@ func FormatDuration(d time.Duration) string {
 	case d == 0:
 		return "0 s"
 	case d < time.Minute:
-		return phrase.Scaled(float64(d)/float64(time.Microsecond), 1000, " µs", " ms", " s")
+		return humanize.Scaled(float64(d)/float64(time.Microsecond), 1000, " µs", " ms", " s")
 	case d < time.Hour:
 		return pair(time.Minute, "min", time.Second, "s")
 	case d < day:

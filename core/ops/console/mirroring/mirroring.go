@@ -10,7 +10,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
 //go:embed templates
@@ -56,6 +57,7 @@ func progressSpec[Row any](title, count string, of func(Row) (string, mirrors.Pr
 // mirrorPage is the data of the template "mirror".
 type mirrorPage struct {
 	mirrors.Status
+	Scope           string
 	Warnings, Notes []string
 	TopicTable      frame.Table[mirrors.Topic]
 	GroupTable      frame.Table[mirrors.Group]
@@ -76,7 +78,7 @@ func describe(ctx context.Context, r *frame.Request) error {
 		notes = append(notes, fmt.Sprintf("The %s %s is not copied: %s", s.Kind, s.Name, s.Reason))
 	}
 	data := mirrorPage{
-		Status: m, Notes: firstOf(notes),
+		Status: m, Scope: view.MirrorScope(m), Notes: firstOf(notes),
 		Warnings:   firstOf(append(m.Obstacles(func(p mirrors.Partition) bool { return p.State != mirrors.Following }), m.Problems...)),
 		TopicTable: frame.NewTable(r, m.Topics, progressSpec("Topic", "Partitions", func(t mirrors.Topic) (string, mirrors.Progress) { return t.Name, t.Progress })),
 		GroupTable: frame.NewTable(r, m.Groups, frame.TableSpec[mirrors.Group]{Noun: "group", Sort: "name", Prefix: "groups-", Columns: []frame.Column[mirrors.Group]{

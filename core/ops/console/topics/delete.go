@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
 // busyField marks a confirmation that has said that records keep arriving.

@@ -7,13 +7,14 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 // tiers says where a topic's records are. It has no partitions unless the topic is tiered.
 type tiers struct {
-	storage.Tiering
-	Of map[int32]*storage.TieredPartition
+	adminapi.Tiering
+	Of map[int32]*adminapi.TieredPartition
 }
 
 var tierColumns = []frame.Column[partition]{{Title: "Remote size", Numeric: true, Class: "wide"}, {Title: "Not uploaded", Numeric: true, Class: "wide"}}
@@ -35,11 +36,11 @@ func tiersPart(r *frame.Request, name string, partitions []kmsg.MetadataResponse
 		for _, p := range partitions {
 			leaders[p.Partition] = p.Leader
 		}
-		list, err := storage.AskTiered(ctx, name, leaders, func(id int) kmsg.Requestor { return r.Kafka.Broker(id) })
+		list, err := view.AskTiered(ctx, name, leaders, func(id int) kmsg.Requestor { return r.Kafka.Broker(id) })
 		if len(list) == 0 {
 			return nil // the topic may not be tiered, and the other parts report a silent leader
 		}
-		*into = tiers{storage.SumTiered(list), map[int32]*storage.TieredPartition{}}
+		*into = tiers{adminapi.SumTiered(list), map[int32]*adminapi.TieredPartition{}}
 		for _, p := range list {
 			into.Of[p.Partition] = &p
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/adminapi"
 )
 
 const (
@@ -36,15 +36,15 @@ type Orders struct {
 }
 
 type order struct {
-	storage.ScrubOrder
+	adminapi.ScrubOrder
 
 	// Guarded by Orders.mu. Done means only that the reading has ended.
-	storage.Scrub
+	adminapi.Scrub
 	asked time.Time
 }
 
 // Start begins a scrub. The error is a *protocol.Error.
-func (q *Orders) Start(what storage.ScrubOrder) (storage.Scrub, error) {
+func (q *Orders) Start(what adminapi.ScrubOrder) (adminapi.Scrub, error) {
 	o := &order{ScrubOrder: what, asked: time.Now()}
 	for _, own := range q.replicasOf(what) {
 		o.Replicas++
@@ -53,7 +53,7 @@ func (q *Orders) Start(what storage.ScrubOrder) (storage.Scrub, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.running == maxRunning {
-		return storage.Scrub{}, protocol.Errorf(protocol.PolicyViolation, "%d scrubs are already running; wait until one has ended", maxRunning)
+		return adminapi.Scrub{}, protocol.Errorf(protocol.PolicyViolation, "%d scrubs are already running; wait until one has ended", maxRunning)
 	}
 	if len(q.orders) == maxOrders {
 		i := slices.IndexFunc(q.orders, func(o *order) bool { return o.Done })
@@ -65,7 +65,7 @@ func (q *Orders) Start(what storage.ScrubOrder) (storage.Scrub, error) {
 	return o.Scrub, nil
 }
 
-func (q *Orders) replicasOf(what storage.ScrubOrder) (replicas []Replica) {
+func (q *Orders) replicasOf(what adminapi.ScrubOrder) (replicas []Replica) {
 	for _, id := range slices.SortedFunc(q.broker.IDs(), ID.compare) {
 		if own, ok := q.broker.Replica(id); ok && what.Covers(own.Topic, id.Partition) {
 			replicas = append(replicas, own)
@@ -75,17 +75,17 @@ func (q *Orders) replicasOf(what storage.ScrubOrder) (replicas []Replica) {
 }
 
 // Describe returns the progress of a scrub, and what has become of the damage. The error is a *protocol.Error.
-func (q *Orders) Describe(id int64) (storage.Scrub, error) {
+func (q *Orders) Describe(id int64) (adminapi.Scrub, error) {
 	o, ok := q.attend(id)
 	if !ok {
-		return storage.Scrub{}, protocol.Errorf(protocol.InvalidRequest, "scrub %d is unknown, perhaps because the broker has restarted; start another", id)
+		return adminapi.Scrub{}, protocol.Errorf(protocol.InvalidRequest, "scrub %d is unknown, perhaps because the broker has restarted; start another", id)
 	}
 	s, left := o.Scrub, q.repairer.List(o.Topic)
-	s.Done = s.Done && !slices.ContainsFunc(left, func(d storage.Damage) bool { return d.State == storage.Repairing })
-	s.Unrepaired, s.Damage = len(left), slices.Clone(left[:min(len(left), storage.MaxRanges)])
+	s.Done = s.Done && !slices.ContainsFunc(left, func(d adminapi.Damage) bool { return d.State == adminapi.Repairing })
+	s.Unrepaired, s.Damage = len(left), slices.Clone(left[:min(len(left), adminapi.MaxRanges)])
 	for _, found := range o.Damage {
-		if !slices.ContainsFunc(left, func(d storage.Damage) bool { return d.Overlaps(found.PartitionRange) }) {
-			found.State = storage.Repaired
+		if !slices.ContainsFunc(left, func(d adminapi.Damage) bool { return d.Overlaps(found.PartitionRange) }) {
+			found.State = adminapi.Repaired
 			s.Damage = append(s.Damage, found)
 		}
 	}
@@ -150,7 +150,7 @@ func (q *Orders) note(o *order, own Replica, step log.Scrubbed) error {
 	o.BytesRead += step.Bytes
 	if step.Damage != nil {
 		o.Found++
-		if o.Found <= storage.MaxRanges {
+		if o.Found <= adminapi.MaxRanges {
 			o.Damage = append(o.Damage, q.describe(own, *step.Damage))
 		}
 	}
