@@ -104,11 +104,13 @@ func (g *group) lead(won *head) {
 	g.inbox.open(won.term)
 	g.leadership.Set(consensus.Leadership{Term: won.term, Leader: g.self, Role: consensus.LeaderReady, ReadyIndex: won.last})
 	g.setback.observe(won, 0, g.log.timing.steady)
-	l := newLeader(g, won)
-	defer l.writing.Wait() // so that calls cannot pile up in a driver that hangs, and LoopAge shows it
-	undecided, err := l.run()
+	newLeader(g, won).run()
+}
+
+// endTerm steps down, and answers all proposals. undecided are those of the write that failed.
+func (g *group) endTerm(term uint64, undecided []proposal, err error) {
 	if g.life.Err() == nil {
-		g.setback.record(err, proposalBytes(undecided), won.term+1)
+		g.setback.record(err, proposalBytes(undecided), term+1)
 	}
 	g.follow(false) // first, so that the host does not propose again in this term
 	for _, p := range undecided {
@@ -119,6 +121,6 @@ func (g *group) lead(won *head) {
 		p.done(consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrNotLeader})
 	}
 	if g.life.Err() == nil {
-		slog.Warn("no longer leading", "log", g.log.name(), "term", won.term, "error", err)
+		slog.Warn("no longer leading", "log", g.log.name(), "term", term, "error", err)
 	}
 }

@@ -25,33 +25,48 @@ func (l *storedLog) maxTailBytes() int { return min(tailBytes, l.maxValue/4) }
 // leader writes the head during one term. Any failed write ends the term, because the head may or may not have changed.
 type leader struct {
 	g         *group
-	head      *head          // the last one that it has committed
-	renewal   *time.Timer    // fires when the head is due for a write
-	rewritten int            // the bytes of all tails that it has written since the last chunk
-	snapshot  atomic.Uint64  // the index of a snapshot that tidy has found in the store
-	writing   sync.WaitGroup // the last write of the head, which may outlast the term
+	head      *head         // the last one that it has committed
+	batch     []proposal    // those that it is committing
+	renewal   *time.Timer   // fires when the head is due for a write
+	rewritten int           // the bytes of all tails that it has written since the last chunk
+	snapshot  atomic.Uint64 // the index of a snapshot that tidy has found in the store
+	stop      context.CancelFunc
+	resigned  sync.Once
 }
 
 func newLeader(g *group, won *head) *leader {
 	return &leader{g: g, head: won, renewal: time.NewTimer(g.log.timing.renew)}
 }
 
-// run commits proposals until a write fails or the group is closed. It returns the proposals of that write.
-func (l *leader) run() (undecided []proposal, _ error) {
-	ctx, cancel := context.WithCancel(l.g.life)
-	defer cancel()
+// run leads until a write fails or the group is closed. It returns only when the driver has, so that calls cannot pile up
+// in a driver that hangs, and LoopAge shows it.
+func (l *leader) run() {
+	var ctx context.Context
+	ctx, l.stop = context.WithCancel(l.g.life)
 	go l.tidy(ctx)
+	l.resign(l.commitAll(ctx))
+}
+
+// resign ends the term, unless it has ended already.
+func (l *leader) resign(why error) {
+	l.resigned.Do(func() {
+		l.stop()
+		l.g.endTerm(l.head.term, l.batch, why)
+	})
+}
+
+// commitAll commits proposals until it fails.
+func (l *leader) commitAll(ctx context.Context) (err error) {
 	for {
-		batch, err := l.await(ctx)
-		if err != nil {
-			return nil, err
+		if l.batch, err = l.await(ctx); err != nil {
+			return err
 		}
 		before := l.head.last
-		if err := l.commit(ctx, batch); err != nil {
-			return batch, err
+		if err := l.commit(ctx, l.batch); err != nil {
+			return err
 		}
-		l.g.setback.observe(l.head, proposalBytes(batch), l.g.log.timing.steady)
-		for i, p := range batch {
+		l.g.setback.observe(l.head, proposalBytes(l.batch), l.g.log.timing.steady)
+		for i, p := range l.batch {
 			p.done(consensus.Result{Outcome: consensus.Committed, Index: before + 1 + uint64(i)})
 		}
 	}
@@ -124,18 +139,20 @@ func (l *leader) write(ctx context.Context, next *head) error {
 	l.g.step()
 	timing := l.g.log.timing
 	// The term must end in time even if the driver ignores its context (rule T5).
-	written := make(chan error, 1)
-	l.writing.Go(func() { written <- l.g.log.replaceHead(ctx, timing.commit, l.head, next) })
-	select {
-	case err := <-written:
-		if err != nil {
-			return err
-		}
-	case <-time.After(timing.resign):
-		return consensus.StoreSlow.Wrap(fmt.Errorf("a write took more than %s, and the driver's Put has not returned", timing.commit))
+	overdue := time.AfterFunc(timing.resign, func() { l.resign(hungWrite(timing)) })
+	err := l.g.log.replaceHead(ctx, timing.commit, l.head, next)
+	if !overdue.Stop() {
+		return hungWrite(timing)
+	}
+	if err != nil {
+		return err
 	}
 	l.head = next
 	l.renewal.Reset(timing.renew)
 	l.g.view.observe(next, nil)
 	return nil
+}
+
+func hungWrite(t timing) error {
+	return consensus.StoreSlow.Wrap(fmt.Errorf("a write took more than %s, and the driver's Put has not returned", t.commit))
 }
