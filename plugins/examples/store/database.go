@@ -54,22 +54,22 @@ type row struct {
 // query runs a statement in one round trip, and returns its row, if it has one. Each transaction brings its settings
 // along, so they hold behind a pooler and whatever the server's defaults are.
 func (db database) query(ctx context.Context, sql string, args ...any) (row, error) {
-	var readOnly, noFsync bool
+	var readOnly bool
 	var rows []row
 	var batch pgx.Batch
 	batch.Queue(`BEGIN ISOLATION LEVEL READ COMMITTED`)
-	// A reload can turn fsync off at any time. The statement is already on its way then, so the server must refuse it.
-	batch.Queue(`SELECT current_setting('transaction_read_only')::bool, no_fsync, set_config('synchronous_commit', 'on', true),
-		CASE WHEN no_fsync THEN set_config('transaction_read_only', 'on', true) END
-		FROM (SELECT current_setting('fsync') = 'off' AS no_fsync) AS server`).
-		QueryRow(func(r pgx.Row) error { return r.Scan(&readOnly, &noFsync, nil, nil) })
+	// A reload can turn fsync off at any time. The statement is already on its way then, so the server must refuse it:
+	// the value of synchronous_commit is "on" while fsync is, and invalid otherwise.
+	batch.Queue(`SELECT current_setting('transaction_read_only')::bool,
+		set_config('synchronous_commit', replace(current_setting('fsync'), 'off', 'needs fsync'), true)`).
+		QueryRow(func(r pgx.Row) error { return r.Scan(&readOnly, nil) })
 	batch.Queue(sql, args...).Query(func(r pgx.Rows) (err error) {
 		rows, err = pgx.CollectRows(r, pgx.RowToStructByNameLax[row])
 		return err
 	})
 	batch.Queue(`COMMIT`)
 	switch err := db.pool.SendBatch(ctx, &batch).Close(); {
-	case noFsync:
+	case sqlState(err) == "22023" && strings.Contains(err.Error(), "needs fsync"):
 		return row{}, consensus.StoreRefusing.Wrap(errNoFsync)
 	case readOnly: // its rows may be stale
 		db.pool.Reset()
