@@ -74,6 +74,7 @@ type history struct {
 	version          // the newest; its image is nil if no node has any metadata
 	others  []branch // the histories that are set aside
 	reason  string   // why it was preferred to them
+	all     branch   // the versions of its incarnation, on either side of a fork
 	// firm reports that its partitions win even against later leader epochs. Otherwise it began with the latest restore, so
 	// whatever it has written has the latest epochs.
 	firm bool
@@ -91,6 +92,19 @@ func (h history) excludes(s Survey) bool {
 func (h history) hasCandidate(surveys []Survey, id partitionID) bool {
 	p := h.image.Partition(id.topic, id.partition)
 	return p != nil && slices.ContainsFunc(surveys, func(s Survey) bool { return slices.Contains(p.Candidates(), s.Node) && !h.excludes(s) })
+}
+
+// partitionOn returns a partition as one node's own metadata has it, or nil unless that shows it on a plugin.
+func (h history) partitionOn(node int32, id partitionID) *metadata.Partition {
+	for _, v := range h.all {
+		if v.Node != node {
+			continue
+		}
+		if p := v.image.Partition(id.topic, id.partition); isOnPlugin(v.image, p) {
+			return p
+		}
+	}
+	return nil
 }
 
 // chooseHistory finds the metadata that a restore continues.
@@ -115,7 +129,7 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	others := slices.Delete(incarnations, at, at+1)
 	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
 	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > metadata.EpochJump })
-	h := history{version: kept.head(), others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
+	h := history{version: kept.head(), all: kept, others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
 	if f == nil || stopped {
@@ -128,7 +142,7 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	if loser == nil {
 		return h, nil
 	}
-	return history{version: winner.head(), others: append(h.others, loser), reason: reason, firm: true}, nil
+	return history{version: winner.head(), all: kept, others: append(h.others, loser), reason: reason, firm: true}, nil
 }
 
 // byIncarnation returns the nodes' metadata, the latest incarnation first.

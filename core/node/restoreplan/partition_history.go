@@ -67,9 +67,25 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 
 // hasSkipped reports whether c has deleted all its records, and has passed offsets that other has in an epoch which c has never seen.
 func (c nodeCopy) hasSkipped(other nodeCopy) bool {
-	unseen := func(m log.EpochMark) bool { return m.Epoch > c.MaxEpoch && m.Start < c.End }
-	return len(c.Epochs) == 0 && c.Start == c.End && c.MaxEpoch >= 0 && slices.ContainsFunc(other.Epochs, unseen)
+	latest := c.latestEpoch()
+	unseen := func(m log.EpochMark) bool { return m.Epoch > latest && m.Start < c.End }
+	return len(c.Epochs) == 0 && c.isEmptied() && latest >= 0 && slices.ContainsFunc(other.Epochs, unseen)
 }
+
+// isEmptied reports whether c has had records, and has deleted all of them.
+func (c nodeCopy) isEmptied() bool { return c.Start == c.End && c.End > 0 }
+
+// latestEpoch returns the latest leader epoch that c is known to have reached, or -1.
+func (c nodeCopy) latestEpoch() int32 {
+	if c.lastKnown != nil {
+		return c.lastKnown.LeaderEpoch
+	}
+	return c.MaxEpoch
+}
+
+// committed returns the offset before which c's records are known to have been committed. After a kill the checkpoint may be
+// older than a deletion, which names only committed records.
+func (c nodeCopy) committed() int64 { return max(c.Committed, c.Start) }
 
 func (c nodeCopy) markOf(epoch int32) int {
 	for i, m := range c.Epochs {
@@ -235,7 +251,7 @@ func (t contest) bestInside() (nodeCopy, error) {
 		case t.chosen.favors(theirs, ours), len(theirs) >= t.quorum():
 			return rival, nil
 		case rival.Suspect || best.Suspect: // ChooseHistories settles the copies of a stopped loglet
-		case len(ours) < t.quorum() && (k == clash || rival.Committed > shared):
+		case len(ours) < t.quorum() && (k == clash || rival.committed() > shared):
 			return best, fmt.Errorf("%w: nodes %s and nodes %s have different records in %s from offset %d on, and neither is a majority; %s",
 				ErrTwoHistories, humanize.IDs(ours), humanize.IDs(theirs), best.Name(), shared, howToChoose)
 		}
@@ -332,7 +348,7 @@ func (t contest) mayHaveDeleted(c, best nodeCopy) int64 {
 	if !otherHistory || shared > 0 {
 		return 0
 	}
-	latest := c.MaxEpoch // of the deleted records, or negative if that is unknown
+	latest := c.latestEpoch() // of the deleted records, or negative if that is unknown
 	if len(c.Epochs) > 0 {
 		latest = c.Epochs[0].Epoch
 	}

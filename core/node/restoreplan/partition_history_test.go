@@ -412,3 +412,66 @@ func TestSeparateRestoresDoNotMix(t *testing.T) {
 		}
 	}
 }
+
+// afterLoneLeader returns surveys in which node 1 has last seen leader epoch 1, and the other nodes have seen epoch 2.
+func afterLoneLeader(t *testing.T, copies ...nodeCopy) (surveys []Survey) {
+	t.Helper()
+	for _, c := range copies {
+		epoch := min(c.node, 2)
+		s := holding(t, c.node, imageOf(t, onBackend("store", epoch, 1, 2, 3)...), uint64(epoch), 20*uint64(epoch))
+		s.Copied, s.Copies = time.Time{}, []logdir.Copy{c.Copy}
+		surveys = append(surveys, s)
+	}
+	return surveys
+}
+
+// Node 1 has deleted all its records, and its log has forgotten their epochs. The store may have gone back since.
+func TestAnEmptiedCopyDoesNotContinueEveryHistory(t *testing.T) {
+	emptied := emptiedAt(1, 10, -1)
+	forked := func(node int32, end int64) nodeCopy { return logOf(node, end, 0, 0, 1, 1, 2, 4) }
+	for name, tt := range map[string]struct {
+		copies []nodeCopy
+		chosen []int32
+		want   string // the outcome, and the doubtful deletions
+	}{
+		"the majority has continued":      {[]nodeCopy{emptied, forked(2, 8), forked(3, 8)}, nil, "[2 3] unclean [{orders-0 1 0 4}]"},
+		"it has passed the emptied copy":  {[]nodeCopy{emptied, forked(2, 15), forked(3, 15)}, nil, "[2 3] [{orders-0 1 0 4}]"},
+		"one of its nodes is left out":    {[]nodeCopy{emptied, forked(2, 8)}, nil, "refused"},
+		"the operator keeps the records":  {[]nodeCopy{emptied, forked(2, 15)}, []int32{2}, "[2] unclean [{orders-0 1 0 4}]"},
+		"the operator keeps the deletion": {[]nodeCopy{emptied, forked(2, 8)}, []int32{1}, "[1] unclean, 2 loses 0-8 []"},
+		"the others were only behind":     {[]nodeCopy{emptied, logOf(2, 8, 0, 0, 1, 1), logOf(3, 8, 0, 0, 1, 1)}, nil, "[1] []"},
+		"most have deleted the records":   {[]nodeCopy{emptied, emptiedAt(2, 10, -1), forked(3, 8)}, nil, "[1 2] []"},
+		"the deletion is in a late epoch": {[]nodeCopy{forked(1, 8), emptiedAt(2, 10, -1)}, nil, "[2] unclean []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan, err := NewPlan(Input{File: imageOf(t, onPlugin()...), Surveys: afterLoneLeader(t, tt.copies...), History: tt.chosen})
+			got := "refused"
+			if !errors.Is(err, ErrTwoHistories) {
+				must.NoError(t, err)
+				got = fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", plan.Report(1).Doubts)
+			}
+			if got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// Only the store has the records that follow offset 4, because a power cut has taken them from node 2.
+func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
+	compared, err := Compare(afterLoneLeader(t, emptiedAt(1, 10, -1), logOf(2, 4, 0, 0, 1, 1)), nil)
+	must.NoError(t, err)
+	filter, err := compared.ReplayFilter(1)
+	must.NoError(t, err)
+	for epoch, want := range map[int32]bool{1: true, 2: false} {
+		continued := false
+		sink := filter(func(_ metadata.UUID, _ int32, b []byte) error {
+			continued = record.Batch(b).BaseOffset() == 10
+			return nil
+		})
+		must.NoError(t, sink(ordersID, 0, record.NewPlaceholder(4, 5, epoch)), sink(ordersID, 0, record.NewPlaceholder(10, 0, 2)))
+		if continued != want {
+			t.Errorf("offsets 4 to 9 are in epoch %d: the copy takes offset 10: %t, want %t", epoch, continued, want)
+		}
+	}
+}

@@ -24,6 +24,9 @@ type nodeCopy struct {
 	// onForkedStore reports that it has done so on a store that had gone back, which gives out leader epochs again, and that the
 	// kept history has a replica that may lead.
 	onForkedStore bool
+	// lastKnown is the partition in the node's own metadata. It is set only where it must stand in for the copy's epochs; see
+	// recallEpochs.
+	lastKnown *metadata.Partition
 }
 
 func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
@@ -37,7 +40,29 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 			copies[id] = append(copies[id], nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, excluded: excluded, onForkedStore: onForkedStore})
 		}
 	}
+	for id, all := range copies {
+		recallEpochs(id, all, kept)
+	}
 	return copies
+}
+
+// recallEpochs sets lastKnown for the copies on a plugin that have deleted all their records. A log forgets its epochs once it is
+// empty, and would then pass for a continuation of any history, although its store may have gone back since. A start that most
+// replicas have reached is the majority's, and needs no such evidence.
+func recallEpochs(id partitionID, copies []nodeCopy, kept history) {
+	for i, c := range copies {
+		if !c.isEmptied() || c.MaxEpoch >= 0 || c.excluded {
+			continue
+		}
+		known := kept.partitionOn(c.node, id)
+		if known == nil {
+			continue
+		}
+		reached := slices.DeleteFunc(slices.Clone(copies), func(other nodeCopy) bool { return other.Aside || other.Start < c.Start })
+		if len(reached) < metadata.Majority(len(known.Replicas)) {
+			copies[i].lastKnown = known
+		}
+	}
 }
 
 // location identifies a copy.

@@ -97,9 +97,22 @@ func (t contest) settledOn(node int32, v verdict) settled {
 	// A store prefers the later epoch. A loser may complete its own history, which is then set aside.
 	againstStore := slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole || l.LastEpoch > v.best.LastEpoch })
 	if againstStore && !own.forksFrom(v.best) {
-		return settled{v.best.Epochs, v.best.End}
+		return v.best.wholeHistory()
+	}
+	// If an emptied copy took the records after an epoch that it has skipped, its start would seem to belong to their history,
+	// and would delete the earlier ones from every replica.
+	if own.isEmptied() && len(own.Epochs) == 0 {
+		return own.wholeHistory()
 	}
 	return settled{own.Epochs, t.heldByMajority(own)}
+}
+
+// wholeHistory settles all of c's offsets. Of an emptied copy it knows only that none of them had an epoch after its latest.
+func (c nodeCopy) wholeHistory() settled {
+	if latest := c.latestEpoch(); len(c.Epochs) == 0 && latest >= 0 {
+		return settled{[]log.EpochMark{{Epoch: latest}}, c.End}
+	}
+	return settled{c.Epochs, c.End}
 }
 
 // heldByMajority returns the offset up to which most replicas have the records of c.
