@@ -164,6 +164,19 @@ func (h *chronicle) askToDelete(m *machine, t target, start int64) *fact {
 	return f
 }
 
+// withoutTrimmed returns a leader's records, except the first ones that a trim has named and that precede a replica's own.
+func (h *chronicle) withoutTrimmed(served, own []entry) []entry {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for len(served) > 0 && h.mayBeDeleted[served[0].value] {
+		if len(own) > 0 && own[0].offset <= served[0].offset {
+			break
+		}
+		served = served[1:]
+	}
+	return served
+}
+
 func (h *chronicle) askToCommit(value string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

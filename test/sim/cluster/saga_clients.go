@@ -235,7 +235,7 @@ func (s *scribe) commitLast(ctx context.Context, via *machine) error {
 	resp, err := call[*kmsg.OffsetCommitResponse](ctx, s.client, coordinator, 9, &kmsg.OffsetCommitRequest{
 		Group: group, Generation: -1,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: groupTarget.topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{
-			{Partition: groupTarget.partition, Offset: last.offset + 1, LeaderEpoch: -1, Metadata: &last.value},
+			{Partition: groupTarget.partition, Offset: last.offset + 1, LeaderEpoch: last.epoch, Metadata: &last.value},
 		}}},
 	})
 	if err != nil {
@@ -248,20 +248,26 @@ func (s *scribe) commitLast(ctx context.Context, via *machine) error {
 	return nil
 }
 
-// checkOffset fails if the group would continue after a record that the cluster does not serve, and so skip others.
-func (s *scribe) checkOffset(ctx context.Context) error {
+// fetchOffset returns the group's offset, which is negative if it has none.
+func (s *scribe) fetchOffset(ctx context.Context) (committed kmsg.OffsetFetchResponseTopicPartition, _ error) {
 	coordinator, err := s.findCoordinator(ctx)
 	if err != nil {
-		return err
+		return committed, err
 	}
 	resp, err := call[*kmsg.OffsetFetchResponse](ctx, s.client, coordinator, 7, &kmsg.OffsetFetchRequest{
 		Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: groupTarget.topic, Partitions: []int32{groupTarget.partition}}},
 	})
 	if err := cmp.Or(err, errorOf(resp.ErrorCode)); err != nil {
-		return err
+		return committed, err
 	}
-	committed := resp.Topics[0].Partitions[0]
-	if err := errorOf(committed.ErrorCode); err != nil || committed.Offset < 0 {
+	committed = resp.Topics[0].Partitions[0]
+	return committed, errorOf(committed.ErrorCode)
+}
+
+// checkOffset fails if the group would continue after a record that the cluster does not serve, and so skip others.
+func (s *scribe) checkOffset(ctx context.Context) error {
+	committed, err := s.fetchOffset(ctx)
+	if err != nil || committed.Offset < 0 {
 		return err
 	}
 	served, err := s.consume(ctx, oneOf(s.rand, s.machines...), groupTarget)
@@ -271,6 +277,44 @@ func (s *scribe) checkOffset(ctx context.Context) error {
 	if !slices.ContainsFunc(served, func(e entry) bool { return e.offset == committed.Offset-1 && e.value == *committed.Metadata }) {
 		return &violation{offsetsFitRecords, anyPartition, fmt.Sprintf("the group continues at offset %d of %v, after %s, which the cluster does not serve", committed.Offset, groupTarget, *committed.Metadata)}
 	}
+	return nil
+}
+
+// checkOffsetWithEpoch is like checkOffset, for a group that may have read records which were then lost with their nodes. Its
+// consumer asks where its last leader epoch ends (KIP-320), and must then skip none of the records that have replaced them.
+func (s *scribe) checkOffsetWithEpoch(ctx context.Context) error {
+	committed, err := s.fetchOffset(ctx)
+	if err != nil || committed.Offset < 0 {
+		return err
+	}
+	leader, err := s.leaderOf(ctx, oneOf(s.rand, s.machines...), groupTarget)
+	if err != nil {
+		return err
+	}
+	resp, err := call[*kmsg.OffsetForLeaderEpochResponse](ctx, s.client, int32(leader.host), 4, &kmsg.OffsetForLeaderEpochRequest{
+		ReplicaID: -1,
+		Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: groupTarget.topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
+			{Partition: groupTarget.partition, CurrentLeaderEpoch: -1, LeaderEpoch: committed.LeaderEpoch},
+		}}},
+	})
+	if err != nil {
+		return err
+	}
+	ended := resp.Topics[0].Partitions[0]
+	if err := errorOf(ended.ErrorCode); err != nil {
+		return err
+	}
+	if ended.EndOffset < 0 || ended.EndOffset >= committed.Offset { // the consumer notices no loss
+		return s.checkOffset(ctx)
+	}
+	served, err := s.consume(ctx, leader, groupTarget)
+	if err != nil {
+		return err
+	}
+	if at := slices.IndexFunc(served, func(e entry) bool { return e.offset < ended.EndOffset && e.epoch > committed.LeaderEpoch }); at >= 0 {
+		return &violation{offsetsFitRecords, anyPartition, fmt.Sprintf("the group goes back to offset %d of %v, and still skips %v", ended.EndOffset, groupTarget, served[at])}
+	}
+	s.trace.add(s.name, anyPartition, "the group goes back from offset %d to %d", committed.Offset, ended.EndOffset)
 	return nil
 }
 
@@ -313,7 +357,8 @@ func (s *scribe) consume(ctx context.Context, via *machine, t target) (all []ent
 	return all, err
 }
 
-// checkReplicas fails until all disks have the records that the leaders serve, and no later ones.
+// checkReplicas fails until all disks have the records that the leaders serve, and no later ones. A replica may start after
+// its leader only by records that a trim has named: a former leader carries a trim out even if it cannot acknowledge it.
 func (s *scribe) checkReplicas(ctx context.Context) error {
 	for _, t := range sagaPartitions {
 		served, err := s.consume(ctx, oneOf(s.rand, s.machines...), t)
@@ -322,7 +367,7 @@ func (s *scribe) checkReplicas(ctx context.Context) error {
 		}
 		for _, m := range s.machines {
 			own := slices.DeleteFunc(m.intactRecords(t.String()), func(e entry) bool { return len(served) > 0 && e.offset < served[0].offset })
-			if err := compareLogs(served, own); err != nil {
+			if err := compareLogs(s.chronicle.withoutTrimmed(served, own), own); err != nil {
 				return &violation{replicasAgree, anyPartition, fmt.Sprintf("%v differs on its leader and on %v: %v", t, m, err)}
 			}
 		}

@@ -220,7 +220,12 @@ func (n *narrator) leaveOffsetsOut(ctx context.Context) {
 	n.stop(ctx, survivor)
 	n.commitSoon(ctx, out)
 	n.stop(ctx, out)
-	n.setDatabaseDown(true) // it would give the survivor the group's last offset, but not the records before that
+	check := n.checkOffset
+	if n.chance(3) { // the database may give the survivor the group's last offset, but not the records before that
+		check = n.checkOffsetWithEpoch
+	} else {
+		n.setDatabaseDown(true)
+	}
 	n.restore(ctx, survivor)
 	n.start(ctx, survivor)
 	n.requireReplicas(ctx, survivor[0], "1")
@@ -232,7 +237,7 @@ func (n *narrator) leaveOffsetsOut(ctx context.Context) {
 	n.restoreAll(ctx)
 	n.start(ctx, n.machines)
 	n.requireReplicas(ctx, survivor[0], "2")
-	n.insist(ctx, n.checkOffset)
+	n.insist(ctx, check)
 }
 
 // commitSoon tries for a while to write a record, and to commit the offset after it. The group's coordinator may be down.
