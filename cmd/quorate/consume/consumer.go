@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
@@ -83,6 +84,7 @@ func (c *consumer) print(ctx context.Context, out *bufio.Writer) error {
 		if err := lost(fetches); err != nil {
 			return err
 		}
+		c.noteTruncations(fetches)
 		if err := c.write(ctx, out, fetches.Records()); err != nil {
 			return err
 		}
@@ -98,6 +100,22 @@ func (c *consumer) print(ctx context.Context, out *bufio.Writer) error {
 		}
 	}
 	return nil
+}
+
+// noteTruncations warns of the partitions that have lost records which were already read, as after an unclean election or a
+// restore. The client has gone back to the first record that replaces them (KIP-320).
+func (c *consumer) noteTruncations(fetches kgo.Fetches) {
+	for _, e := range fetches.Errors() {
+		loss, ok := errors.AsType[*kgo.ErrDataLoss](e.Err)
+		if !ok {
+			continue
+		}
+		id := view.PartitionID{Topic: loss.Topic, Partition: loss.Partition}
+		cli.Warnf(c.printer.cmd, "%v has lost records that were read up to offset %d; reading continues at offset %d", id, loss.ConsumedTo, loss.ResetTo)
+		if c.drain != nil {
+			c.drain.moveTo(id, loss.ResetTo)
+		}
+	}
 }
 
 // poll returns no more records than the limit allows.
@@ -179,5 +197,6 @@ func isTransient(err error) bool {
 		return false
 	}
 	_, session := errors.AsType[*kgo.ErrGroupSession](err)
-	return session || errors.Is(err, context.DeadlineExceeded) || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
+	_, truncated := errors.AsType[*kgo.ErrDataLoss](err)
+	return session || truncated || errors.Is(err, context.DeadlineExceeded) || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
 }

@@ -64,6 +64,19 @@ func (d *drain) advance(id view.PartitionID, next int64) {
 	d.spans[id], d.progress = s, time.Now()
 }
 
+// moveTo notes that the consumer continues at next, which may be before records that it has read.
+func (d *drain) moveTo(id view.PartitionID, next int64) {
+	s := d.spans[id]
+	if s.next < s.end {
+		d.unfinished--
+	}
+	s.next = min(next, s.end)
+	if s.next < s.end {
+		d.unfinished++
+	}
+	d.spans[id], d.progress = s, time.Now()
+}
+
 // read notes a record, and reports whether it is before the end.
 func (d *drain) read(r *kgo.Record) bool {
 	id := view.PartitionID{Topic: r.Topic, Partition: r.Partition}
