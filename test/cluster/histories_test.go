@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -129,6 +130,45 @@ func TestSecondRestoreKeepsTheRunningHistory(t *testing.T) {
 				c.wantValuesAside(ctx, n, "orders", old)
 			}
 		})
+	}
+}
+
+// Node 1 has the offsets of some groups, but not the last 50 records that they have read. One has committed no leader epoch.
+//
+//test:long
+func TestAdviceForGroupsThatAreAhead(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	c.operate(ctx, "consume", "orders", "-g", "validating", "-o", "start", "-e")
+	client, err := lab.Client(c.live()...)
+	must.NoError(t, err)
+	defer client.Close()
+	adm := kadm.NewClient(client)
+	read, err := adm.FetchOffsets(ctx, "validating")
+	must.NoError(t, err)
+	last, _ := read.Lookup("orders", 0)
+	for group, epoch := range map[string]int32{"validating": last.LeaderEpoch, "early": last.LeaderEpoch, "trusting": -1} {
+		ahead := kadm.Offsets{}
+		ahead.AddOffset("orders", 0, last.At+50, epoch)
+		must.NoError(t, adm.CommitAllOffsets(ctx, group, ahead))
+	}
+	c.stopEach(ctx, c.Node(1))
+	c.writeValues(ctx, "orders", "old", 50)
+	stopTogether(ctx, t, c.Cluster)
+
+	offline(ctx, t, c.Nodes()[:1], 0, "group reset GROUP --topic TOPIC --to +0", "snapshot", "restore", "--without", "2,3", "--dry-run")
+	offline(ctx, t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--without", "2,3")
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
+	c.eventually(ctx, "group", "reset", "trusting", "--topic", "orders", "--to", "+0")
+	if got := c.operate(ctx, "consume", "orders", "-g", "early", "-e"); got != "" {
+		t.Errorf("group early reads %q before there is a new record", got)
+	}
+	want := c.writeValues(ctx, "orders", "new", 80)
+	for _, group := range []string{"trusting", "validating", "early"} {
+		if got := strings.Fields(c.operate(ctx, "consume", "orders", "-g", group, "-e")); !slices.Equal(got, want) {
+			t.Errorf("group %s reads %q, want %q", group, got, want)
+		}
 	}
 }
 
