@@ -74,7 +74,7 @@ type history struct {
 	version          // the newest; its image is nil if no node has any metadata
 	others  []branch // the histories that are set aside
 	reason  string   // why it was preferred to them
-	all     branch   // the versions of its incarnation, on either side of a fork
+	all     branch   // the versions of all nodes, in any history
 	// firm reports that its partitions win even against later leader epochs. Otherwise it began with the latest restore, so
 	// whatever it has written has the latest epochs.
 	firm bool
@@ -125,11 +125,11 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	if err != nil {
 		return history{}, err
 	}
-	kept := incarnations[at]
+	all, kept := slices.Concat(incarnations...), incarnations[at]
 	others := slices.Delete(incarnations, at, at+1)
 	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
 	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > metadata.EpochJump })
-	h := history{version: kept.head(), all: kept, others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
+	h := history{version: kept.head(), all: all, others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
 	if f == nil || stopped {
@@ -142,7 +142,7 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	if loser == nil {
 		return h, nil
 	}
-	return history{version: winner.head(), all: kept, others: append(h.others, loser), reason: reason, firm: true}, nil
+	return history{version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true}, nil
 }
 
 // byIncarnation returns the nodes' metadata, the latest incarnation first.

@@ -69,11 +69,11 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 func (c nodeCopy) hasSkipped(other nodeCopy) bool {
 	latest := c.latestEpoch()
 	unseen := func(m log.EpochMark) bool { return m.Epoch > latest && m.Start < c.End }
-	return len(c.Epochs) == 0 && c.isEmptied() && latest >= 0 && slices.ContainsFunc(other.Epochs, unseen)
+	return c.isEmptied() && latest >= 0 && slices.ContainsFunc(other.Epochs, unseen)
 }
 
-// isEmptied reports whether c has had records, and has deleted all of them.
-func (c nodeCopy) isEmptied() bool { return c.Start == c.End && c.End > 0 }
+// isEmptied reports whether c has had records, and has deleted all of them together with their epochs.
+func (c nodeCopy) isEmptied() bool { return c.Start == c.End && c.End > 0 && len(c.Epochs) == 0 }
 
 // latestEpoch returns the latest leader epoch that c is known to have reached, or -1.
 func (c nodeCopy) latestEpoch() int32 {

@@ -457,21 +457,27 @@ func TestAnEmptiedCopyDoesNotContinueEveryHistory(t *testing.T) {
 	}
 }
 
-// Only the store has the records that follow offset 4, because a power cut has taken them from node 2.
 func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
-	compared, err := Compare(afterLoneLeader(t, emptiedAt(1, 10, -1), logOf(2, 4, 0, 0, 1, 1)), nil)
-	must.NoError(t, err)
-	filter, err := compared.ReplayFilter(1)
-	must.NoError(t, err)
-	for epoch, want := range map[int32]bool{1: true, 2: false} {
-		continued := false
-		sink := filter(func(_ metadata.UUID, _ int32, b []byte) error {
-			continued = record.Batch(b).BaseOffset() == 10
-			return nil
-		})
-		must.NoError(t, sink(ordersID, 0, record.NewPlaceholder(4, 5, epoch)), sink(ordersID, 0, record.NewPlaceholder(10, 0, 2)))
-		if continued != want {
-			t.Errorf("offsets 4 to 9 are in epoch %d: the copy takes offset 10: %t, want %t", epoch, continued, want)
+	emptied := emptiedAt(1, 10, -1)
+	leftOut := append(afterLoneLeader(t, emptied), restoredOn(t, 2, imageOf(t, orders(2, []int32{1, 2}, 2)...), true))
+	for name, surveys := range map[string][]Survey{
+		"a power cut has taken the later epoch from node 2": afterLoneLeader(t, emptied, logOf(2, 4, 0, 0, 1, 1)),
+		"node 2 has left the store in a restore":            leftOut,
+	} {
+		compared, err := Compare(surveys, nil)
+		must.NoError(t, err)
+		filter, err := compared.ReplayFilter(1)
+		must.NoError(t, err)
+		for epoch, want := range map[int32]bool{1: true, 2: false} {
+			continued := false
+			sink := filter(func(_ metadata.UUID, _ int32, b []byte) error {
+				continued = record.Batch(b).BaseOffset() == 10
+				return nil
+			})
+			must.NoError(t, sink(ordersID, 0, record.NewPlaceholder(4, 5, epoch)), sink(ordersID, 0, record.NewPlaceholder(10, 0, 2)))
+			if continued != want {
+				t.Errorf("%s, and offsets 4 to 9 are in epoch %d: the copy takes offset 10: %t, want %t", name, epoch, continued, want)
+			}
 		}
 	}
 }

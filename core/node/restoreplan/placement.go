@@ -51,7 +51,7 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 // replicas have reached is the majority's, and needs no such evidence.
 func recallEpochs(id partitionID, copies []nodeCopy, kept history) {
 	for i, c := range copies {
-		if !c.isEmptied() || c.MaxEpoch >= 0 || c.excluded {
+		if !c.isEmptied() || c.MaxEpoch >= 0 {
 			continue
 		}
 		known := kept.partitionOn(c.node, id)

@@ -71,6 +71,14 @@ func (c *Comparison) settledOn(node int32) (map[partitionID]settled, error) {
 		return all, nil
 	}
 	copies := copiesIn(c.surveys, c.kept)
+	// A node that was left out of a restore may have logs in a store that the kept history has left.
+	for id, found := range copies {
+		for _, own := range found {
+			if own.node == node && !own.Aside && own.isEmptied() {
+				all[id] = own.wholeHistory()
+			}
+		}
+	}
 	for topic := range img.Topics() {
 		for n, p := range topic.Partitions {
 			if !isOnPlugin(img, p) {
@@ -99,17 +107,16 @@ func (t contest) settledOn(node int32, v verdict) settled {
 	if againstStore && !own.forksFrom(v.best) {
 		return v.best.wholeHistory()
 	}
-	// If an emptied copy took the records after an epoch that it has skipped, its start would seem to belong to their history,
-	// and would delete the earlier ones from every replica.
-	if own.isEmptied() && len(own.Epochs) == 0 {
+	if own.isEmptied() {
 		return own.wholeHistory()
 	}
 	return settled{own.Epochs, t.heldByMajority(own)}
 }
 
-// wholeHistory settles all of c's offsets. Of an emptied copy it knows only that none of them had an epoch after its latest.
+// wholeHistory settles all of c's offsets. An emptied copy shows only that none of them had an epoch after its latest. If it took
+// the records after such an epoch, its start would seem to belong to their history, and would delete the earlier ones everywhere.
 func (c nodeCopy) wholeHistory() settled {
-	if latest := c.latestEpoch(); len(c.Epochs) == 0 && latest >= 0 {
+	if latest := c.latestEpoch(); c.isEmptied() && latest >= 0 {
 		return settled{[]log.EpochMark{{Epoch: latest}}, c.End}
 	}
 	return settled{c.Epochs, c.End}
