@@ -82,12 +82,12 @@ type unclosed struct{ *os.File }
 
 func (unclosed) Close() error { return nil }
 
-// ReadFile returns the content of the file that Open opens.
+// ReadFile returns the text in the file that Open opens, decoded by TextReader.
 func ReadFile(path string) ([]byte, error) {
 	f, err := Open(path)
 	if err != nil {
 		return nil, err
 	}
-	content, err := io.ReadAll(f)
+	content, err := io.ReadAll(TextReader(f))
 	return content, errors.Join(err, f.Close())
 }

@@ -1,8 +1,6 @@
 package parse
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,32 +9,16 @@ import (
 	"golang.org/x/text/transform"
 )
 
-var (
-	errNotText       = errors.New("the file is binary, in UTF-32, or in UTF-16 without a byte order mark; save it as UTF-8")
-	errHalfCharacter = errors.New("the file is in UTF-16, and ends within a character; save it again, as UTF-8")
-)
-
-// Text decodes a file that a person has saved. It converts UTF-16 with a byte order mark, as PowerShell writes it, to
-// UTF-8, and removes the mark. Other bytes are kept, since a password may be in any encoding. Errors never quote content.
-func Text(content []byte) ([]byte, error) {
-	if len(content)%2 == 1 && (bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff"))) {
-		return nil, errHalfCharacter
-	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	if err != nil || bytes.IndexByte(text, 0) >= 0 {
-		return nil, errNotText
-	}
-	return text, nil
+// TextReader decodes text that a person has saved. It removes a leading byte order mark, and converts the text to UTF-8
+// if the mark says UTF-16, as PowerShell writes it. Other bytes are kept, since a password or a record may be in any encoding.
+func TextReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
 }
 
-// ReadText reads and decodes text, which may have up to limit bytes in UTF-8.
+// ReadText reads all of r through TextReader. The decoded text may have up to limit bytes.
 func ReadText(r io.Reader, limit int) ([]byte, error) {
-	content, err := io.ReadAll(io.LimitReader(r, 2*int64(limit+2))) // in UTF-16, the mark and one character too many
-	if err != nil {
-		return nil, err
-	}
-	text, err := Text(content)
-	if len(text) > limit || len(content) > 2*(limit+1) {
+	text, err := io.ReadAll(io.LimitReader(TextReader(r), int64(limit)+1))
+	if len(text) > limit {
 		return nil, fmt.Errorf("larger than %d KiB", limit>>10)
 	}
 	return text, err

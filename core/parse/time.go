@@ -3,13 +3,12 @@ package parse
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// ErrNotTime is returned, wrapped, for a text that resembles no form of a time.
+// ErrNotTime is returned, wrapped, for a text in none of the forms that Time reads.
 var ErrNotTime = errors.New("not a time (examples: 2026-01-31T09:00:00Z, -2h)")
 
 // Time reads a point in time: a date with or without a time of day and a zone, -7d or "7d ago", now, or @ and a Unix
@@ -43,7 +42,7 @@ func Time(text string, now time.Time) (time.Time, error) {
 	if t, err := time.ParseInLocation(time.DateOnly, stamp, now.Location()); err == nil {
 		return t, nil
 	}
-	return time.Time{}, whyNoTime(text, now)
+	return time.Time{}, fmt.Errorf("%q is %w", text, ErrNotTime)
 }
 
 func before(duration string, now time.Time) (time.Time, error) {
@@ -85,28 +84,6 @@ func inZone(text string, wall time.Time, zone *time.Location) (time.Time, error)
 		Reading{"the zone before that day's clock change", first.Format(time.RFC3339Nano)},
 		Reading{"the zone after it", second.Format(time.RFC3339Nano)},
 	}
-}
-
-var yearLast = regexp.MustCompile(`^(\d\d?)[-/.](\d\d?)[-/.](\d{4})( .*)?$`)
-
-func whyNoTime(text string, now time.Time) error {
-	if d, err := Duration(text); err == nil && d > 0 {
-		return &AmbiguousError{
-			text,
-			Reading{"that long ago", "-" + strings.TrimPrefix(text, "+")},
-			Reading{"that long from now", now.Add(d).Format(time.RFC3339)},
-		}
-	}
-	if m := yearLast.FindStringSubmatch(text); m != nil {
-		date := strings.Join(m[1:4], " ")
-		dayFirst, dayErr := time.Parse("2 1 2006", date)
-		monthFirst, monthErr := time.Parse("1 2 2006", date)
-		if dayErr == nil && monthErr == nil && !dayFirst.Equal(monthFirst) {
-			reading := func(t time.Time) Reading { return Reading{t.Format("2 January"), t.Format(time.DateOnly) + m[4]} }
-			return &AmbiguousError{text, reading(dayFirst), reading(monthFirst)}
-		}
-	}
-	return fmt.Errorf("%q is %w", text, ErrNotTime)
 }
 
 // CheckOffset refuses an offset that lies beyond the end of its partition and looks like a time: a Unix time, or a date

@@ -2,13 +2,10 @@ package parse
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"io"
 	"regexp"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -22,23 +19,16 @@ type Problem struct {
 	Message      string // follows the file's name
 }
 
-// YAML returns the root of a file's only document, or nil if it is empty or unreadable.
-func YAML(content []byte) (root *yaml.Node, problem *Problem) {
-	content, err := Text(content)
-	if err != nil {
-		return nil, &Problem{Message: "is not UTF-8 text: " + err.Error()}
-	}
-	if problem := encoding(content); problem != nil {
-		return nil, problem
-	}
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
+// YAML returns the root of the only document in text, or nil if text is empty or unreadable.
+func YAML(text []byte) (root *yaml.Node, problem *Problem) {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	for {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return root, cmp.Or(Stray(content), syntax(err))
+			return root, syntax(err)
 		case root == nil:
 			root = doc.Content[0]
 		case doc.Content[0].Tag != "!!null": // templates leave empty documents
@@ -47,31 +37,21 @@ func YAML(content []byte) (root *yaml.Node, problem *Problem) {
 	}
 }
 
-// encoding finds the first byte that is not UTF-8.
-func encoding(content []byte) *Problem {
-	line := 0
-	for text := range bytes.Lines(content) {
-		line++
-		if !utf8.Valid(text) {
-			valid, _, _ := strings.Cut(strings.ToValidUTF8(string(text), "\x00"), "\x00")
-			return &Problem{line, 1 + utf8.RuneCountInString(valid), "is not UTF-8 text: it may be in an older encoding such as Windows-1252; save it as UTF-8"}
-		}
-	}
-	return nil
-}
-
-var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
+var (
+	yamlError = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)`)
+	// withoutLine matches the errors for which the YAML library knows no line.
+	withoutLine = regexp.MustCompile(`^unknown anchor|^control characters|UTF-8|^invalid Unicode character$`)
+)
 
 // syntax converts a YAML parser error, whose message contains the line number.
 func syntax(err error) *Problem {
-	m := yamlLine.FindStringSubmatch(err.Error())
-	switch {
-	case m == nil:
-		return &Problem{Message: "is not YAML: " + err.Error()}
-	case strings.HasPrefix(m[2], "unknown anchor"):
-		return &Problem{Message: "is not YAML: " + m[2]}
+	m := yamlError.FindStringSubmatch(err.Error())
+	digits, cause := m[1], m[2]
+	problem := &Problem{Message: "is not YAML: " + cause + " (expected UTF-8, indented with plain spaces)"}
+	if !withoutLine.MatchString(cause) {
+		problem.Line, problem.Column = lineOf(digits, cause), 1
 	}
-	return &Problem{lineOf(m[1], m[2]), 1, "is not YAML: " + m[2]}
+	return problem
 }
 
 // countedFromZero matches the errors whose lines the YAML library counts from 0.
@@ -87,33 +67,4 @@ func lineOf(digits, text string) int {
 		return line + 1
 	}
 	return line
-}
-
-// Stray finds characters left by editors, web pages and chats, which the parser's messages do not name. Values may
-// contain them, so call it only for a file that is wrong.
-func Stray(content []byte) *Problem {
-	if text, err := Text(content); err == nil { // YAML reports the error
-		content = text
-	}
-	line := 0
-	for text := range strings.Lines(string(content)) {
-		line++
-		text, _, _ = strings.Cut(text, "#")
-		rest := strings.TrimLeft(text, " \t")
-		var cause string
-		switch {
-		case strings.Contains(text[:len(text)-len(rest)], "\t") && strings.TrimSpace(text) != "":
-			cause = "is indented with a tab; use spaces"
-		case strings.ContainsAny(text, "\u00a0\u202f\u2007"):
-			cause = "has a no-break space; replace it with an ordinary one"
-		case strings.ContainsAny(text, "\u200b\ufeff"):
-			cause = "has an invisible character; type it again"
-		case strings.HasPrefix(rest, "```"), strings.HasPrefix(rest, "~~~"):
-			cause = "is a Markdown fence; remove it"
-		default:
-			continue
-		}
-		return &Problem{line, 1, "is not YAML: the line " + cause}
-	}
-	return nil
 }

@@ -38,7 +38,7 @@ var codeRules = []codeRule{{
 	because: "use parse.Path",
 }, {
 	in: product, code: regexp.MustCompile(`^unicode\.(BOMOverride|UTF16)\(`),
-	because: "use parse.Text",
+	because: "use parse.TextReader",
 }, {
 	// Other code takes apart addresses that have been checked, or that a socket reports.
 	in:      paths{"cmd/quorate", "cmd/internal", "core/view", "core/node/configs/values.go", "core/node/configs/kafkaenv", "!cmd/internal/adminclient/find.go"},

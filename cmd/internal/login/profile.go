@@ -1,7 +1,6 @@
 package login
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -87,7 +86,7 @@ func readProfile(path string, warn func(parse.Problem)) (map[string]string, erro
 		return nil, err
 	}
 	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, parse.MaxYAMLBytes+1))
+	content, err := io.ReadAll(io.LimitReader(parse.TextReader(f), parse.MaxYAMLBytes+1))
 	if err != nil {
 		return nil, err
 	}
@@ -118,14 +117,14 @@ func parseProfile(content []byte, dir string, warn func(parse.Problem)) (map[str
 	case problem != nil || root == nil:
 		return nil, &parse.Problem{Message: notProfile}
 	case root.Kind != yaml.MappingNode || len(root.Content) == 0:
-		return nil, cmp.Or(parse.Stray(content), &parse.Problem{Line: root.Line, Message: notProfile})
+		return nil, &parse.Problem{Line: root.Line, Message: notProfile}
 	}
 	profile := map[string]string{}
 	for pair := range slices.Chunk(root.Content, 2) {
 		name, line := strings.ReplaceAll(strings.ToLower(pair[0].Value), "_", "-"), pair[0].Line
 		if _, ok := profileKeys[name]; !ok {
 			known := strings.Join(slices.Sorted(maps.Keys(profileKeys)), ", ")
-			return nil, cmp.Or(parse.Stray(content), &parse.Problem{Line: line, Message: "unknown key; a profile has " + known})
+			return nil, &parse.Problem{Line: line, Message: "unknown key; a profile has " + known}
 		}
 		value, err := profileValue(name, pair[1], dir)
 		if err != nil {

@@ -176,9 +176,6 @@ func Read(path string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if content, err = parse.Text(content); err != nil {
-		return nil, fmt.Errorf("%s is not a result of quorate compare -o json: %w", path, err)
-	}
 	var r Result
 	if err := json.Unmarshal(content, &r); err != nil {
 		return nil, fmt.Errorf("%s is not a result of quorate compare -o json: %w", path, err)

@@ -9,8 +9,11 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/parse"
 )
 
 // maxLine bounds a line of `produce`'s input. No topic stores a larger batch.
@@ -54,6 +57,16 @@ func linesOf(r io.Reader, limit int) source {
 // scan sends the lines of r until EOF or until ctx is done.
 func scan(ctx context.Context, r io.Reader, limit int, lines chan<- string) error {
 	reader := bufio.NewReaderSize(r, 64<<10)
+	first, err := reader.Peek(1)
+	if errors.Is(err, io.EOF) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	// The decoder waits for three bytes, so it would hold back a short line that is typed. It changes no input that begins with ASCII.
+	if first[0] >= utf8.RuneSelf {
+		reader = bufio.NewReaderSize(parse.TextReader(reader), reader.Size())
+	}
 	for number := 1; ; number++ {
 		line, err := readLine(reader, limit)
 		last := errors.Is(err, io.EOF)
@@ -66,12 +79,6 @@ func scan(ctx context.Context, r io.Reader, limit int, lines chan<- string) erro
 			return nil
 		}
 		line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")
-		if number == 1 {
-			if strings.HasPrefix(line, "\xff\xfe") || strings.HasPrefix(line, "\xfe\xff") {
-				return errors.New("the input is text in UTF-16, as PowerShell writes it: save it as UTF-8")
-			}
-			line = strings.TrimPrefix(line, "\ufeff") // a byte order mark is not part of the text
-		}
 		select {
 		case lines <- line:
 		case <-ctx.Done():

@@ -22,7 +22,9 @@ func TestSources(t *testing.T) {
 		{"values as they are", valuesOf([]string{"a", "", "b\nc"}), []string{"a", "", "b\nc"}, ""},
 		{"lines", linesOf(strings.NewReader("a\n\nb\r\nc")), []string{"a", "", "b", "c"}, ""},
 		{"lines as Notepad saves them", linesOf(strings.NewReader("\ufeffa\r\n\ufeffb\r\n")), []string{"a", "\ufeffb"}, ""},
-		{"lines as PowerShell saves them", linesOf(strings.NewReader("\xff\xfea\x00\n\x00")), nil, "the input is text in UTF-16, as PowerShell writes it: save it as UTF-8"},
+		{"lines as PowerShell saves them", linesOf(strings.NewReader("\xff\xfe\xe4\x00\r\x00\n\x00b\x00")), []string{"ä", "b"}, ""},
+		{"binary lines", linesOf(strings.NewReader("\xff\x00\xe4\n\xff\xfe\x00\n")), []string{"\xff\x00\xe4", "\xff\xfe\x00"}, ""},
+		{"Latin-1 after a mark", linesOf(strings.NewReader("\ufeff\xe4")), []string{"\xe4"}, ""},
 		{"empty input", linesOf(strings.NewReader("")), nil, ""},
 		{"a long line", linesOf(strings.NewReader("a\n" + long + "\n")), []string{"a"}, "line 2 of the input is longer than 1 MiB, the limit of this command"},
 		{"the longest line", linesOf(strings.NewReader(long[1:] + "\n")), []string{long[1:]}, ""},
@@ -41,18 +43,18 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// An idle terminal does not delay an interrupt.
+// An idle terminal delays neither a line shorter than a byte order mark, nor an interrupt.
 func TestLinesInterrupted(t *testing.T) {
 	terminal, keyboard := io.Pipe()
 	defer keyboard.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
-	go func() { _, _ = keyboard.Write([]byte("typed\n")) }() // the reader has started
+	go func() { _, _ = keyboard.Write([]byte("a\n")) }() // the reader has started
 	var got []string
 	err := linesOf(terminal, maxLine)(ctx, func(v string) {
 		got = append(got, v)
 		interrupt()
 	})
-	if err != nil || len(got) != 1 || got[0] != "typed" {
+	if err != nil || len(got) != 1 || got[0] != "a" {
 		t.Errorf("got %q, %v, want the one typed line", got, err)
 	}
 }

@@ -43,6 +43,7 @@ A record's key chooses its partition. Records without a key go to the partitions
 100 at a time. The delimiter understands \t, \n, \r, \\ and \xNN, as consume's format does.
 A line that lacks it becomes a record without a key, and is reported.
 
+Input that begins with a byte order mark is converted to UTF-8. Other bytes are not changed.
 A record may be as large as the topic's max.message.bytes allows.`,
 		Example: `  quorate produce orders hello
   printf 'k1:v1\nk2:v2\n' | quorate produce orders -K :`,

@@ -127,11 +127,12 @@ func readFile(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the secret: %w", err)
 	}
+	// Decode as core/parse.TextReader does, which this package may not import.
 	content, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	text := strings.TrimRight(string(content), "\r\n")
 	switch {
-	case err != nil, strings.Contains(text, "\x00"), !utf8.ValidString(text):
-		return "", fmt.Errorf("%s is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8", path)
+	case err != nil, strings.Contains(text, "\x00"), !utf8.ValidString(text): // JSON would change invalid bytes
+		return "", fmt.Errorf("%s is not text: save it as UTF-8", path)
 	case text == "":
 		return "", fmt.Errorf("%s is empty: write the secret to it", path)
 	}

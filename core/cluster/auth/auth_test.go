@@ -139,8 +139,8 @@ func TestReadSecretFile(t *testing.T) {
 		t.Errorf("missing file: got %v, want os.ErrNotExist", err)
 	}
 	for content, want := range map[string]string{
-		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // spaces are part of the password
-		"": "", "\n": "", "alice\npw\n": "", strings.Repeat("x", maxSecretBytes+1): "",
+		"pw": "pw", "p\xe4": "p\xe4", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // spaces are part of the password
+		"": "", "\n": "", "alice\npw\n": "", "p\x00w\x00": "", strings.Repeat("x", maxSecretBytes+1): "",
 	} {
 		must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		if got, err := ReadSecretFile(path); got != want || (err != nil) != (want == "") {

@@ -21,6 +21,8 @@ func ReadSecretFile(path string) (string, error) {
 	switch {
 	case secret == "":
 		err = errors.New("the file is empty; write the password or token to it")
+	case strings.Contains(secret, "\x00"):
+		err = errors.New("the file has a NUL byte; save it as UTF-8")
 	case strings.ContainsAny(secret, "\r\n"):
 		lines := 1 + max(strings.Count(secret, "\n"), strings.Count(secret, "\r"))
 		err = fmt.Errorf("the file has %d lines; it must have a single line, with only the password or token", lines)

@@ -254,8 +254,8 @@ func TestReadNamesTheUnusableFile(t *testing.T) {
 		must.NoError(t, os.WriteFile(name, content, 0o600))
 	}
 	for files, want := range map[Files]string{
-		{CA: "blank", Cert: "cert", Key: "key"}: "blank is empty", // or any public certificate would log in
-		{CA: "ca", Cert: "key", Key: "cert"}:    "swap them",
+		{CA: "blank", Cert: "cert", Key: "key"}: "at least one in blank", // or any public certificate would log in
+		{CA: "ca", Cert: "key", Key: "cert"}:    "may have been switched",
 	} {
 		if _, err := files.Read(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", files, err, want)

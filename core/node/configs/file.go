@@ -42,7 +42,7 @@ func (l *loader) parseFile() *yaml.Node {
 		return nil
 	}
 	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	content, err := io.ReadAll(io.LimitReader(parse.TextReader(f), maxFileBytes+1))
 	switch {
 	case errors.Is(err, syscall.EISDIR):
 		l.add("", Origin{}, "is a directory: name the config file in it")
@@ -54,12 +54,12 @@ func (l *loader) parseFile() *yaml.Node {
 		l.add("", Origin{}, fmt.Sprintf("is larger than %d bytes, and cannot be a config file", maxFileBytes))
 		return nil
 	}
-	if text, err := parse.Text(content); err == nil { // parse.YAML reports the error
-		l.blank, l.stray, l.lineBreaks = len(bytes.TrimSpace(text)) == 0, parse.Stray(text), bytes.Count(text, []byte("\n"))
-	}
+	l.blank = len(bytes.TrimSpace(content)) == 0
+	l.lineBreaks = bytes.Count(content, []byte("\n"))
 	root, problem := parse.YAML(content)
 	if problem != nil {
-		l.addProblem(withoutSecret(problem, content))
+		problem = withoutSecret(problem, content)
+		l.add("", Origin{File: l.src.Path, Line: problem.Line, Column: problem.Column}, problem.Message)
 	}
 	return root
 }
@@ -69,27 +69,14 @@ var unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)'`)
 // withoutSecret gives the line of an unknown alias instead of its name, if it may be a secret option or variable that begins with *.
 func withoutSecret(p *parse.Problem, content []byte) *parse.Problem {
 	name := unknownAnchor.FindStringSubmatch(p.Message)
-	text, err := parse.Text(content)
-	if name == nil || err != nil {
+	if name == nil {
 		return p
 	}
-	before, _, _ := strings.Cut(string(text), "*"+name[1])
+	before, _, _ := strings.Cut(string(content), "*"+name[1])
 	if !strings.Contains(before, "options") && !strings.Contains(before, "env") {
 		return p
 	}
 	return &parse.Problem{Line: 1 + strings.Count(before, "\n"), Column: 1, Message: "is not YAML: unknown anchor; put a value that begins with * in quotes"}
-}
-
-func (l *loader) addProblem(p *parse.Problem) {
-	l.add("", Origin{File: l.src.Path, Line: p.Line, Column: p.Column}, p.Message)
-}
-
-// blameStray reports a stray character on the line of n, if there is one. It is then the likely cause of a wrong key.
-func (l *loader) blameStray(n *yaml.Node) {
-	if l.stray != nil && l.stray.Line == n.Line {
-		l.addProblem(l.stray)
-		l.stray = nil
-	}
 }
 
 // reason returns an error's cause without the path, which the caller already reports.
@@ -136,7 +123,6 @@ func (w *walker) walk(s *node, key string, n *yaml.Node) {
 
 func (w *walker) mapping(s *node, key string, n *yaml.Node) {
 	if n.Kind != yaml.MappingNode {
-		w.blameStray(n)
 		w.add(key, w.origin(n), strings.TrimPrefix(key+": must have keys and values, one per line", ": "))
 		return
 	}
@@ -158,7 +144,6 @@ func (w *walker) mapping(s *node, key string, n *yaml.Node) {
 		case seen[name]:
 			w.complain(path, at, "is set twice")
 		case child == nil:
-			w.blameStray(e.name)
 			w.unknown(path, at, func(k string) string { return k })
 		case s.kind == dictionary && strings.Contains(name, "/"):
 			w.complain(path, at, "a name must not have a slash")

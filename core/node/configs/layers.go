@@ -38,7 +38,6 @@ type loader struct {
 	origins  map[string]Origin // where each value was set
 	sections map[string]Origin // positions of sections and lists in the file
 	blank    bool              // the file is empty, without even a comment
-	stray    *parse.Problem    // the first stray character in the file
 
 	lineBreaks    int // in the file
 	valueWarnings []string

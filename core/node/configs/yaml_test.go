@@ -134,7 +134,7 @@ func TestAliasExpansionLimit(t *testing.T) {
 	}
 }
 
-// The error for unreadable input says what it is and what to do.
+// The error for unreadable input says what is expected.
 func TestUnreadableFiles(t *testing.T) {
 	dir := t.TempDir()
 	utf16 := func(s string) string {
@@ -145,8 +145,8 @@ func TestUnreadableFiles(t *testing.T) {
 		return b.String()
 	}
 	tests := []struct{ name, content, want string }{
-		{"UTF-16 without a byte order mark", utf16("node: {}\n"), "save it as UTF-8"},
-		{"Windows-1252", "node:\n  rack: caf\xe9\n", "2:12: is not UTF-8 text"},
+		{"UTF-16 without a byte order mark", utf16("node: {}\n"), "quorate.yaml: is not YAML: control characters are not allowed (expected UTF-8"},
+		{"Windows-1252", "node:\n  rack: caf\xe9\n", "UTF-8 octet sequence (expected UTF-8"},
 		{"too large", strings.Repeat("#", maxFileBytes+1), "is larger than 1048576 bytes"},
 		{"a directory", "", "is a directory"},
 	}
@@ -222,13 +222,13 @@ func TestShellSyntaxInPaths(t *testing.T) {
 	}
 }
 
-// Stray pasted characters are reported by name and line.
-func TestStrayCharacters(t *testing.T) {
+// Syntax errors are reported with their line.
+func TestSyntaxErrors(t *testing.T) {
 	path := t.TempDir() + "/quorate.yaml"
 	for content, want := range map[string]string{
-		"node:\n\tid: 1\n":                  "2:1: is not YAML: the line is indented with a tab",
-		"node:\n  id: 1\n \u00a0rack: x\n":  "3:1: is not YAML: the line has a no-break space",
-		"```yaml\nnode: { id: 1 }\n```\n":   "1:1: is not YAML: the line is a Markdown fence",
+		"node:\n\tid: 1\n":                  "2:1: is not YAML: found character that cannot start any token (expected UTF-8, indented with plain spaces)",
+		"node:\n  id: 1\n\u00a0rack: x\n":   `unknown key "\u00a0rack"`,
+		"```yaml\nnode: { id: 1 }\n```\n":   "1:1: is not YAML: found character",
 		"node: { id: 1 }\nlog: { level: \n": "is not YAML: ",
 		"node: { id: ${NODE_ID} }\n":        "1:1: is not YAML: did not find",
 		"node: { id: 1 }\n---\nnode: {}\n":  "3:1: has a second YAML document",

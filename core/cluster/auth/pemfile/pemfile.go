@@ -1,23 +1,25 @@
-// Package pemfile reads certificates and private keys as people save them. When a file cannot be
-// used, the error names the file, says what it holds instead, and how to convert it.
-//
-// Errors never contain the content of a key.
+// Package pemfile reads certificates and private keys as people save them. Errors name the file and
+// say what is expected. They never contain the content of a key.
 package pemfile
 
 import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 
 	"github.com/quorate/quorate/core/parse"
 )
 
-// maxBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
-const maxBytes = 4 << 20
+const (
+	// maxBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
+	maxBytes = 4 << 20
+
+	begin            = "-----BEGIN "
+	certificateBlock = "CERTIFICATE"
+)
 
 // File is a file that should be in PEM.
 type File struct {
@@ -27,17 +29,9 @@ type File struct {
 
 // Read reads a file, and converts text to the form that package pem accepts.
 func Read(path string) (File, error) {
-	f, err := os.Open(path)
+	content, err := parse.ReadTextFile(path, maxBytes)
 	if err != nil {
 		return File{}, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
-	if err != nil {
-		return File{}, err
-	}
-	if len(content) > maxBytes {
-		return File{}, fmt.Errorf("%s has more than %d bytes", path, maxBytes)
 	}
 	return File{Path: path, Content: normalize(content)}, nil
 }
@@ -46,12 +40,8 @@ func Read(path string) (File, error) {
 // own before several were concatenated.
 var indentation = regexp.MustCompile(`(?m)^[ \t\x{feff}]+`)
 
-// normalize undoes what editors and cat do to PEM files. It leaves other files unchanged.
-func normalize(content []byte) []byte {
-	text, err := parse.Text(content)
-	if err != nil || !bytes.Contains(text, []byte(begin)) {
-		return content
-	}
+// normalize undoes what editors and cat do to PEM files.
+func normalize(text []byte) []byte {
 	for _, joint := range []string{"-----" + begin, "-----\ufeff" + begin} { // the first file had no final line break
 		text = bytes.ReplaceAll(text, []byte(joint), []byte("-----\n"+begin))
 	}
@@ -75,7 +65,7 @@ func ReadPair(certPath, keyPath string) (tls.Certificate, error) {
 func Pair(cert, key File) (tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(cert.Content, key.Content)
 	if err != nil {
-		return pair, fmt.Errorf("%w: %s", err, explainPair(cert, key))
+		return pair, fmt.Errorf("%w: expected a PEM certificate at the top of %s, and its unencrypted PEM key in %s", err, cert.Path, key.Path)
 	}
 	return pair, nil
 }
@@ -84,14 +74,14 @@ func Pair(cert, key File) (tls.Certificate, error) {
 func (f File) Pool() (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(f.Content) {
-		return nil, fmt.Errorf("the CA file holds no PEM certificate: %s", f.explain(aCertificate))
+		return nil, fmt.Errorf("the CA file holds no PEM certificate: expected at least one in %s", f.Path)
 	}
 	return pool, nil
 }
 
 // Certificates returns the certificates that can be parsed, in the file's order.
 func (f File) Certificates() (all []*x509.Certificate) {
-	for _, b := range f.blocks() {
+	for b, rest := pem.Decode(f.Content); b != nil; b, rest = pem.Decode(rest) {
 		if cert, err := x509.ParseCertificate(b.Bytes); b.Type == certificateBlock && err == nil {
 			all = append(all, cert)
 		}
@@ -101,5 +91,5 @@ func (f File) Certificates() (all []*x509.Certificate) {
 
 // Unreadable returns the number of damaged certificates, which Pool leaves out.
 func (f File) Unreadable() int {
-	return bytes.Count(f.Content, []byte(begin+certificateBlock+"-----")) - len(f.certificates())
+	return bytes.Count(f.Content, []byte(begin+certificateBlock+"-----")) - len(f.Certificates())
 }
