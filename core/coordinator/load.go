@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -128,10 +129,7 @@ func (s *Shard[M]) awaitLoaded(ctx context.Context, t *term[M], end int64) error
 		if err == nil || !isSlow(err) || ctx.Err() != nil {
 			return err
 		}
-		select {
-		case <-time.After(s.cfg.LoadBackoff):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, s.cfg.LoadBackoff)
 	}
 }
 

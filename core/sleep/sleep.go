@@ -19,6 +19,17 @@ func For(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// OrSignal waits until d has passed, ctx is done, or signal is ready.
+func OrSignal(ctx context.Context, d time.Duration, signal <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-signal:
+	case <-ctx.Done():
+	}
+}
+
 // OrError is For for callers that pass the interruption on: it returns the error of ctx.
 func OrError(ctx context.Context, d time.Duration) error {
 	For(ctx, d)

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/core/parse"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
@@ -162,13 +163,11 @@ func (c *Connection) timedOut(ctx context.Context, client *kgo.Client, err error
 func (c *Connection) Ping(ctx context.Context, client *kgo.Client) error {
 	err := c.PingOnce(ctx, client)
 	for c.timeoutFlag != nil && c.timeoutFlag.Changed && isStarting(err) {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return ctx.Err()
 			}
 			return err
-		case <-time.After(retryPause):
 		}
 		if next := c.PingOnce(ctx, client); next == nil || ctx.Err() == nil {
 			err = next

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/health"
@@ -130,10 +131,7 @@ func checkHealth(ctx context.Context, c *kafka.Connection, wait bool) (health.Re
 		if report.Healthy {
 			rechecks++
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(healthPause):
-		}
+		sleep.For(ctx, healthPause)
 		if next := look(ctx, c, client); next.Healthy || ctx.Err() == nil {
 			report = next // otherwise the timeout cut it short, and the previous report is more useful
 		}

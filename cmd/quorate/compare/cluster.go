@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -170,9 +171,7 @@ func (r *run) usageDuring(ctx context.Context, v visit, c *lab.Cluster, d time.D
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+	if !sleep.For(ctx, d) {
 		return nil, ctx.Err()
 	}
 	after, err := r.usageByRole(v, c.Nodes()...)

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Config says what to compare, and how thoroughly.
@@ -474,9 +475,7 @@ func (r *run) quiet(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	select {
-	case <-time.After(300 * time.Millisecond):
-	case <-ctx.Done():
+	if !sleep.For(ctx, 300*time.Millisecond) {
 		return ctx.Err()
 	}
 	now, err := readProcessors()

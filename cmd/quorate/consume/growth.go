@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 )
 
@@ -25,13 +26,8 @@ func followGrowth(ctx context.Context, client *kgo.Client, spans map[view.Partit
 	ctx, cancel := context.WithCancel(ctx)
 	var following sync.WaitGroup
 	following.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(growthInterval):
-				addPartitions(ctx, client, counts)
-			}
+		for sleep.For(ctx, growthInterval) {
+			addPartitions(ctx, client, counts)
 		}
 	})
 	return func() {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 )
@@ -51,10 +52,7 @@ func (w *worker) run(ctx context.Context) error {
 			return err
 		}
 		if w.printed == before { // failed fetches return at once
-			select {
-			case <-time.After(wait - time.Since(began)):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, wait-time.Since(began))
 			wait = idleRound
 		} else {
 			wait = 0

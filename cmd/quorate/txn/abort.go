@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
@@ -64,9 +65,7 @@ func abortTxn(ctx context.Context, cmd *cobra.Command, client *kgo.Client, id st
 		case !errors.Is(err, kerr.ConcurrentTransactions): // otherwise its markers are being written
 			return failure.Of("abort the transaction of "+id, err)
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !sleep.For(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("abort the transaction of %s: it is decided, but not every partition has a marker yet: %w", cli.Printable(id), ctx.Err())
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -99,7 +100,7 @@ func (c *Client) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, uint
 		if !canRetry(req, err) {
 			return nil, 0, asAnswer(err)
 		}
-		wait(ctx, nil, retryPause)
+		sleep.For(ctx, retryPause)
 		if ctx.Err() != nil {
 			return nil, 0, fmt.Errorf("%w (%s): %w", ErrNoController, err.Error(), ctx.Err())
 		}
@@ -193,7 +194,7 @@ const deposedPatience = 500 * time.Millisecond
 // cancelIfDeposed ends the wait for a controller that has been replaced, because it may be stuck. It returns when ctx ends.
 func (c *Client) cancelIfDeposed(ctx context.Context, id int32, cancel func()) {
 	for deposed := false; ctx.Err() == nil; {
-		wait(ctx, nil, deposedPatience)
+		sleep.For(ctx, deposedPatience)
 		now, ok := c.leader()
 		if deposed && ok && now != id {
 			cancel()

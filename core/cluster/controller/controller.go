@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -69,7 +70,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		}
 		// Usually leadership has changed by now. If it has not, the backend rejected its own leader's
 		// proposal: pause before retrying.
-		wait(ctx, changed, c.cfg.HeartbeatInterval)
+		sleep.OrSignal(ctx, c.cfg.HeartbeatInterval, changed)
 	}
 	return nil
 }
@@ -163,15 +164,4 @@ func (t *term) handle(ctx context.Context, req kmsg.Request) (resp kmsg.Response
 
 func errNotController() error {
 	return protocol.Errorf(protocol.NotController, "this broker is not the active controller")
-}
-
-// wait returns when changed is closed, d elapses or ctx ends.
-func wait(ctx context.Context, changed <-chan struct{}, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-changed:
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
@@ -131,7 +132,7 @@ func (r Reporter) ChangeMirror(ctx context.Context, change MirrorChange) (out Mi
 		if !canRetry(nil, err) {
 			return out, asAnswer(err)
 		}
-		wait(ctx, nil, retryPause)
+		sleep.For(ctx, retryPause)
 		if ctx.Err() != nil {
 			return out, fmt.Errorf("%w: %w", ErrNoController, err)
 		}

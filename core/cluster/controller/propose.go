@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -96,7 +97,7 @@ func (t *term) pushedBack(ctx context.Context) time.Duration {
 	if t.pressure.note(begun) {
 		t.c.log.Warn("the consensus backend is refusing proposals; throttling clients", "term", t.number)
 	}
-	wait(ctx, nil, overloadPause)
+	sleep.For(ctx, overloadPause)
 	return time.Since(begun)
 }
 

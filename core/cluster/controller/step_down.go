@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -242,7 +243,7 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 		case present.settled || !d.unwitnessed:
 			left := c.stepDown(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
 			c.stepDownHistory.note(lead.Term, !left, session, time.Now())
-			wait(ctx, changed, session)
+			sleep.OrSignal(ctx, session, changed)
 		case present.offers < len(d.successors):
 			// A failure is not noted, because the controller would then carry on, and fence the silent voters.
 			d.force = false
@@ -250,9 +251,9 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 				c.stepDownHistory.note(lead.Term, false, session, time.Now())
 			}
 			present.offers++
-			wait(ctx, changed, session)
+			sleep.OrSignal(ctx, session, changed)
 		}
-		wait(ctx, changed, c.cfg.HeartbeatInterval)
+		sleep.OrSignal(ctx, c.cfg.HeartbeatInterval, changed)
 	}
 }
 
@@ -260,7 +261,7 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 // stopped, but whose plugin runs until the logs are closed. It does nothing if they close in time.
 func (c *Controller) Vacate(ctx context.Context) {
 	o := c.cfg.Oversight
-	for wait(ctx, nil, o.Probation); ctx.Err() == nil; wait(ctx, nil, c.cfg.SessionTimeout) {
+	for sleep.For(ctx, o.Probation); ctx.Err() == nil; sleep.For(ctx, c.cfg.SessionTimeout) {
 		if lead, _ := o.Seat.LeaderFor(consensus.Metadata); leads(lead) && len(o.Voters()) > 1 {
 			d := stepDown{why: "its broker takes long to stop", force: len(o.Voters()) > 2}
 			c.stepDown(ctx, lead.Term, d, consensus.Member{ReplicaID: consensus.NoLeader, BrokerID: metadata.NoLeader})
@@ -299,6 +300,6 @@ func (c *Controller) awaitEnd(ctx context.Context, term uint64, d time.Duration)
 		if !time.Now().Before(deadline) {
 			return false
 		}
-		wait(ctx, changed, time.Until(deadline))
+		sleep.OrSignal(ctx, time.Until(deadline), changed)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -118,7 +119,7 @@ func (g *greeter) keepGreeting(ctx context.Context, node int32, c *contact) {
 		c.reply = r
 		g.mu.Unlock()
 		g.handler.changed.Wake()
-		pause(ctx, g.interval(r), c.due)
+		sleep.OrSignal(ctx, g.interval(r), c.due)
 	}
 }
 
@@ -210,7 +211,7 @@ func (g *greeter) announce(ctx context.Context, limit time.Duration) {
 		if !slices.ContainsFunc(g.replies(), func(r reply) bool { return r.state.answered() && r.sent.History.Count < count }) {
 			return
 		}
-		pause(ctx, limit, changed)
+		sleep.OrSignal(ctx, limit, changed)
 	}
 }
 
@@ -218,15 +219,4 @@ func (g *greeter) close(ctx context.Context) {
 	g.setPeers(ctx, nil)
 	g.wg.Wait()
 	g.pool.Close()
-}
-
-// pause waits for d, a signal or the end of ctx.
-func pause(ctx context.Context, d time.Duration, signal <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-signal:
-	case <-ctx.Done():
-	}
 }

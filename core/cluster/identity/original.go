@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const stagingAdvice = "to make a separate cluster of copies, run quorate consensus snapshot restore on them first"
@@ -32,7 +33,7 @@ func (st *startup) ruleOutOriginal(ctx context.Context) error {
 			return cmp.Or(ctx.Err(), err)
 		}
 		st.report(err)
-		pause(ctx, st.cfg.Patience/10, nil)
+		sleep.For(ctx, st.cfg.Patience/10)
 	}
 	return ctx.Err()
 }
@@ -62,7 +63,7 @@ func (st *startup) awaitOwnAddress(ctx context.Context) error {
 			return err
 		}
 		st.report(fmt.Errorf("this data directory may be a copy: it must rejoin, but cluster/advertise %s does not lead to this process; if node %d has no other directory, start once with --take-over", st.cfg.Advertise, st.cfg.BrokerID))
-		pause(ctx, st.cfg.Patience/10, nil)
+		sleep.For(ctx, st.cfg.Patience/10)
 	}
 	return ctx.Err()
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Export returns the image of everything that is committed, read from a backend
@@ -137,7 +138,7 @@ func (i *importer) proposeOne(ctx context.Context, term, sequence uint64, payloa
 	for {
 		result := i.client.Propose(ctx, p)
 		if errors.Is(result.Err, consensus.ErrOverloaded) {
-			if err := pauseFor(ctx, 10*time.Millisecond); err != nil {
+			if err := sleep.OrError(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
 			continue
@@ -150,16 +151,5 @@ func (i *importer) proposeOne(ctx context.Context, term, sequence uint64, payloa
 			err = errors.New("the leader changed during the import")
 		}
 		return err
-	}
-}
-
-func pauseFor(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
 }

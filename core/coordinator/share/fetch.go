@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -38,10 +39,7 @@ type fetch struct {
 func (m *Manager) Fetch(ctx context.Context, r FetchRequest) ([]Result, error) {
 	results, err := m.fetch(ctx, r)
 	if protocol.CodeOf(err) == protocol.ShareSessionLimitReached { // the Java client tries again without a pause
-		select {
-		case <-time.After(r.MaxWait):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, r.MaxWait)
 	}
 	return results, err
 }

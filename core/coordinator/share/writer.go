@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -50,10 +51,7 @@ func (g *group) write(ctx context.Context) {
 			failingSince = time.Now()
 		}
 		g.failCall(c, err, time.Since(failingSince) > giveUpAfter)
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, backoff)
 		backoff = min(2*backoff, maxBackoff)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/coordinator"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -35,28 +36,18 @@ func (c *Coordinator) finish(ctx context.Context, d decision) {
 				break
 			}
 			c.metrics.retries.Inc()
-			if !c.pause(ctx) {
+			if !sleep.For(ctx, c.cfg.RetryBackoff) {
 				return
 			}
 		}
 		c.metrics.end(d.commit)
 		for {
 			_, err := on(ctx, c, d.id, func(m *machine, t *coordinator.Turn, r coordinator.Reply[struct{}]) { m.complete(t, d, r) })
-			if err == nil || !c.pause(ctx) {
+			if err == nil || !sleep.For(ctx, c.cfg.RetryBackoff) {
 				return
 			}
 		}
 	})
-}
-
-// pause waits before a retry. It returns false if ctx ends first.
-func (c *Coordinator) pause(ctx context.Context) bool {
-	select {
-	case <-time.After(c.cfg.RetryBackoff):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // sendMarkers sends a marker to the leaders of partitions, and returns the partitions that may

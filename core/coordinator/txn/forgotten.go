@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -51,10 +52,8 @@ func NewSweeper(local *Coordinator, peers interbroker.Caller, partitions Partiti
 func (s *Sweeper) Run(ctx context.Context) error {
 	for {
 		s.sweep(ctx)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, s.local.cfg.SweepInterval) {
 			return nil
-		case <-time.After(s.local.cfg.SweepInterval):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -47,9 +48,7 @@ func (c *Coordinator) Verify(ctx context.Context, m Member) (replica.Transaction
 		case code != protocol.ConcurrentTransactions:
 			return replica.TransactionGuard{}, protocol.Errorf(code, "%s-%d is not part of the transaction of %q", m.Topic, m.Partition, m.TransactionalID)
 		}
-		select {
-		case <-time.After(pause):
-		case <-waiting.Done():
+		if !sleep.For(waiting, pause) {
 			return replica.TransactionGuard{}, protocol.Errorf(code, "the last transaction of %q is not complete", m.TransactionalID)
 		}
 	}

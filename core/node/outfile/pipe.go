@@ -7,6 +7,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -42,10 +44,8 @@ func (f *File) open(ctx context.Context, flags int) (*os.File, error) {
 		if !errors.Is(err, syscall.ENXIO) {
 			return pipe, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, readerPoll) {
 			return nil, errors.New("no process reads this pipe; start the reader first")
-		case <-time.After(readerPoll):
 		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // retryPause is the time between attempts to reach a node.
@@ -223,12 +225,7 @@ func (m *Meeting) pause(ctx context.Context, node int32, problem error) bool {
 	m.mu.Lock()
 	m.problems[node] = problem
 	m.mu.Unlock()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(retryPause):
-		return true
-	}
+	return sleep.For(ctx, retryPause)
 }
 
 func (m *Meeting) self() Hello {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Socket is an address that the node will bind, with the key that configures it.
@@ -38,10 +39,8 @@ func (s Socket) try(ctx context.Context) error {
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return err
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Users are the cluster's users and their permissions.
@@ -178,10 +179,7 @@ func (g *guard) penalize(w http.ResponseWriter, r *http.Request, err error, user
 	if g.complaints.allow() {
 		g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)
 	}
-	select {
-	case <-time.After(users.FailureDelay):
-	case <-r.Context().Done():
-	}
+	sleep.For(r.Context(), users.FailureDelay)
 }
 
 func denyForNow(w http.ResponseWriter) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -86,12 +87,7 @@ func (ws *watches) watch(broker int32) (alive context.Context, release func()) {
 }
 
 func (ws *watches) run(broker int32, w *watch) {
-	for {
-		select {
-		case <-ws.ctx.Done():
-			return
-		case <-time.After(pingEvery):
-		}
+	for sleep.For(ws.ctx, pingEvery) {
 		if ws.dropUnused(broker, w) {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -162,7 +163,7 @@ func (c *checkpoints) run(ctx context.Context) error {
 			if !errors.Is(err, errNotYet) {
 				c.log.Warn("cannot save a loglet's snapshot; retrying", "error", err)
 			}
-			rest(ctx, savePause, c.kick)
+			sleep.OrSignal(ctx, savePause, c.kick)
 			wake(c.kick)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // reopenPause is the delay before a group that could not be opened or read is tried again.
@@ -124,7 +125,7 @@ func (f *feed) run(ctx context.Context) {
 			logged = err.Error()
 			f.log.Warn("cannot read a loglet; retrying", "error", err)
 		}
-		rest(ctx, reopenPause, nil)
+		sleep.For(ctx, reopenPause)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // maxRescue bounds the wait for a backend to stop, and for the partitions to be synced afterwards.
@@ -174,7 +175,7 @@ func salvageInto(slots []Change, open Salvager, g consensus.GroupID) error {
 // nor the backend, and only offers them to an unclean election.
 func (m *member) runFormer(ctx context.Context) {
 	partitions := map[uint32]Partition{}
-	for ; ctx.Err() == nil; rest(ctx, m.cfg.ReportInterval, nil) {
+	for ; ctx.Err() == nil; sleep.For(ctx, m.cfg.ReportInterval) {
 		_, l, changes := m.inbox.take()
 		for number, c := range changes {
 			partitions[number] = c.Partition

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -287,7 +288,7 @@ func (p *Pipeline) watch(ctx context.Context) {
 			case <-ctx.Done():
 			}
 		case failed != 0: // every outcome is in, so the backend's position is final
-			rest(ctx, resendPause, nil)
+			sleep.For(ctx, resendPause)
 			p.rewind(failed)
 			failed = 0
 		default:

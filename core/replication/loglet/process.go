@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // SyncJob follows a backend's name in the name of the job that stalls with its disk.
@@ -180,7 +181,7 @@ func (p *process) keepTidy(ctx context.Context, backend Backend) {
 			if ctx.Err() == nil && !errors.Is(err, consensus.ErrUnavailable) {
 				p.log.Warn("cannot destroy an unused loglet; retrying", "error", err)
 			}
-			rest(ctx, savePause, nil)
+			sleep.For(ctx, savePause)
 			continue
 		}
 		select {

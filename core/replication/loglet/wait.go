@@ -14,17 +14,6 @@ func wake(c chan struct{}) {
 	}
 }
 
-// rest waits for d, or until ctx ends or early, which may be nil, is signaled.
-func rest(ctx context.Context, d time.Duration, early <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-early:
-	case <-timer.C:
-	}
-}
-
 // A caller runs calls that may block, one at a time, for a goroutine that must not. Only the newest waiting call is
 // kept: each states all that there is to say, and is repeated while it is needed.
 type caller struct {

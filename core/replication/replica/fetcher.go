@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -152,7 +153,7 @@ func (f *fetcher) run(ctx context.Context) {
 		f.prepare(now)
 		if len(f.session.positions) == 0 {
 			f.step.End()
-			rest(ctx, f.nextTry(now, f.set.cfg.BackoffMax), f.kick)
+			sleep.OrSignal(ctx, f.nextTry(now, f.set.cfg.BackoffMax), f.kick)
 			continue
 		}
 		resp, err := f.fetch(ctx, f.request(now))
@@ -170,7 +171,7 @@ func (f *fetcher) run(ctx context.Context) {
 			f.session.lost()
 			f.failed(err)
 			f.step.End()
-			rest(ctx, f.set.cfg.backoff(failures), f.kick)
+			sleep.OrSignal(ctx, f.set.cfg.backoff(failures), f.kick)
 		}
 	}
 }
@@ -192,17 +193,6 @@ func (f *fetcher) failed(err error) {
 	if text := err.Error(); text != f.lastErr {
 		f.lastErr = text
 		f.log.Warn("cannot fetch from leader", "error", err)
-	}
-}
-
-// rest waits for d, or until ctx ends or kick, which may be nil, is signaled.
-func rest(ctx context.Context, d time.Duration, kick <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-kick:
-	case <-timer.C:
 	}
 }
 

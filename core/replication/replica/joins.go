@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -56,7 +57,7 @@ func (jr *joiner) run(ctx context.Context) error {
 		if len(all.held) > 0 && (len(asked) == 0 || jr.askToJoin(ctx, asked)) {
 			pause = heldPoll
 		}
-		rest(ctx, pause, nil)
+		sleep.For(ctx, pause)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
@@ -109,9 +110,9 @@ func (f *fetcher) runReports(ctx context.Context) {
 				close(answered)
 				<-slots
 			})
-			rest(ctx, pace.Gap, answered)
+			sleep.OrSignal(ctx, pace.Gap, answered)
 		} else if failed := f.deliverReport(ctx, positions, &failures); failed > 0 {
-			rest(ctx, f.set.cfg.backoff(failed), nil)
+			sleep.For(ctx, f.set.cfg.backoff(failed))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -78,10 +79,7 @@ func (m *Monitor) inspect(ctx context.Context) {
 func (m *Monitor) Run(ctx context.Context) error {
 	for pause := minCheckPause; m.store != nil && ctx.Err() == nil; {
 		works := m.check(ctx)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep.For(ctx, pause)
 		pause = min(2*pause, maxCheckPause)
 		if !works || len(m.suspect) > 0 {
 			continue

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // ErrPending means that a download has to finish or find room first. The caller's Waiter is told when to ask again.
@@ -227,9 +229,7 @@ func (c *cache[V]) run(ctx context.Context) {
 func (c *cache[V]) fill(ctx context.Context, it *item[V]) {
 	value, err := it.run(ctx)
 	for n := 1; n < attempts && err != nil && !errors.Is(err, context.DeadlineExceeded); n++ {
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryPause):
+		if sleep.For(ctx, retryPause) {
 			value, err = it.run(ctx)
 		}
 	}

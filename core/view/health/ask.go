@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
@@ -243,10 +244,8 @@ func awaitQuorum(ctx context.Context, ask func() quorumAnswer) quorumAnswer {
 		if q.log == nil || q.log.Switch.Step == "" || q.err == nil && q.partition.LeaderID >= 0 {
 			return q
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, handOverPause) {
 			return q
-		case <-time.After(handOverPause):
 		}
 	}
 }

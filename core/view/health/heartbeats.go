@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -74,10 +75,8 @@ func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, b
 		if !slices.ContainsFunc(brokers, looksWell) {
 			return unheard
 		}
-		select {
-		case <-waiting.Done():
+		if !sleep.For(waiting, heartbeatPause) {
 			return unheard
-		case <-time.After(heartbeatPause):
 		}
 	}
 }

@@ -88,12 +88,10 @@ func FormatNumber(n int64) string {
 	return digits
 }
 
-// Plural formats a count with its noun: "1 topic", "1,200 topics".
+// Plural is humanize.Plural with grouped digits: "1 topic", "1,200 topics".
 func Plural[N int | int32 | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return FormatNumber(int64(n)) + " " + noun + "s"
+	_, inflected, _ := strings.Cut(humanize.Plural(n, noun), " ")
+	return FormatNumber(int64(n)) + " " + inflected
 }
 
 // FormatBytes formats a size: 512 B, 1.2 MiB. A negative size is unknown.
