@@ -96,7 +96,6 @@ type Supervision struct {
 	CrashLimit     int           // crashes per minute above which the back-off stays at its maximum; default 5
 	SlowCommit     time.Duration // has no effect: a host cannot tell whether a successor could win, so it never hands over
 	SlowCommitFor  time.Duration // the window for the latency quantiles in Health; default 30 s
-	HandOverRest   time.Duration // has no effect, like SlowCommit
 	LaunchAttempts int           // attempts by Launch on transient failures; default 3
 }
 

@@ -3,7 +3,6 @@ package workload
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -77,14 +76,4 @@ func isRetriable(err error) bool {
 		return code.Retriable
 	}
 	return !errors.Is(err, context.Canceled)
-}
-
-// LostError reports that records were not acknowledged, or not read back.
-type LostError struct{ Records int64 }
-
-func (e *LostError) Error() string {
-	if e.Records == 1 {
-		return "1 record was lost"
-	}
-	return fmt.Sprintf("%d records were lost", e.Records)
 }

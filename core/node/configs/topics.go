@@ -15,17 +15,6 @@ var pluginTopicsOffsets = []int{700, 800, 900}
 // TopicsKey returns the key of the listener with which a backend replicates topics.
 func TopicsKey(name string) string { return SectionKey(name) + "/topics" }
 
-// TopicsPortOffsets returns every default distance between the port of consensus/peer and that of a process
-// for topics.
-func TopicsPortOffsets() (all []int) {
-	for _, b := range builtIns {
-		if b.topicsOffset != 0 {
-			all = append(all, b.topicsOffset)
-		}
-	}
-	return append(all, pluginTopicsOffsets...)
-}
-
 // TopicsPortOffset returns the default distance for one backend, or 0 if there is none. taken are the offsets
 // of other plugins.
 func TopicsPortOffset(name string, taken []int) int {

@@ -57,9 +57,6 @@ func NewBudget(limits Limits) *Budget {
 	return &Budget{limits: limits, deadline: now.Add(limits.Time), stintBegan: now}
 }
 
-// Spent returns the number of bytes that were read.
-func (b *Budget) Spent() int64 { return b.spent }
-
 func (b *Budget) spend(bytes int) {
 	b.spent += int64(bytes)
 	b.stintBytes += int64(bytes)
