@@ -5,10 +5,17 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 )
+
+// checkpointLocks keep checkpoints from overlapping.
+type checkpointLocks struct {
+	running chan struct{} // a semaphore of size 1, held for a whole checkpoint
+	saving  sync.Mutex    // held while the recovery points are written; taken before Committer.mu
+}
 
 // Checkpoint frees the ring files that are full, if there are any.
 func (c *Committer) Checkpoint() error {
@@ -25,8 +32,8 @@ func (c *Committer) Checkpoint() error {
 // Checkpoints must not overlap. A log counts as clean while it is being synced, so a second checkpoint
 // would free its frames too early.
 func (c *Committer) checkpoint(through uint64) error {
-	c.checkpointing <- struct{}{}
-	defer func() { <-c.checkpointing }()
+	c.checkpoints.running <- struct{}{}
+	defer func() { <-c.checkpoints.running }()
 	if err := c.failed(); err != nil {
 		return err
 	}
@@ -39,13 +46,13 @@ func (c *Committer) checkpoint(through uint64) error {
 	c.metrics.checkpoints.Inc()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for o, file := range c.owners {
+	for o, file := range c.logs.lastFile {
 		if file <= through {
-			delete(c.owners, o)
+			delete(c.logs.lastFile, o)
 		}
 	}
-	c.blocked = c.full()
-	c.progress.mark(awaitingRoom, c.blocked)
+	c.space.ringFull = c.full()
+	c.progress.mark(awaitingRoom, c.space.ringFull)
 	c.admitApplicants()
 	return nil
 }
@@ -107,7 +114,7 @@ func (c *Committer) full() bool {
 func (c *Committer) takeDirty(through uint64) (taken []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.dirty = slices.DeleteFunc(c.dirty, func(l *Participant) bool {
+	c.logs.dirty = slices.DeleteFunc(c.logs.dirty, func(l *Participant) bool {
 		if l.dirtySince > through {
 			return false
 		}
@@ -120,10 +127,10 @@ func (c *Committer) takeDirty(through uint64) (taken []*Participant) {
 
 // savePoints makes the recovery points durable and frees the files up to through.
 func (c *Committer) savePoints(through uint64) error {
-	c.saving.Lock()
-	defer c.saving.Unlock()
+	c.checkpoints.saving.Lock()
+	defer c.checkpoints.saving.Unlock()
 	c.mu.Lock()
-	state, deleted := encodePoints(c.points), slices.Collect(maps.Keys(c.deleted))
+	state, deleted := encodePoints(c.logs.points), slices.Collect(maps.Keys(c.logs.deleted))
 	c.mu.Unlock()
 	if len(deleted) > 0 { // deletions must be durable before the frames go, or a partial log could reappear
 		if err := c.fsys.SyncDir(c.cfg.DataDir); err != nil {
@@ -136,7 +143,7 @@ func (c *Committer) savePoints(through uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, o := range deleted {
-		delete(c.deleted, o)
+		delete(c.logs.deleted, o)
 	}
 	return nil
 }

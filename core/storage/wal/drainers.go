@@ -30,7 +30,7 @@ func (c *Committer) scheduleDrain(p *Participant) {
 	d.due = append(d.due, p)
 	if d.running < d.limit && !slices.Contains(d.busy, p) {
 		d.running++
-		c.running.Go(c.runDrains)
+		c.workers.running.Go(c.runDrains)
 	}
 }
 

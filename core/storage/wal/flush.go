@@ -48,8 +48,8 @@ func (c *Committer) FlushLogs() error {
 func (c *Committer) unflushed() (logs []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for l := range c.logs {
-		p, hasPoint := c.points[l.owner]
+	for l := range c.logs.open {
+		p, hasPoint := c.logs.points[l.owner]
 		if !hasPoint || l.hooks.Bypassed(p.Durable) {
 			logs = append(logs, l)
 		}

@@ -19,7 +19,7 @@ func (c *Committer) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	full, _ := c.ring.Full()
-	return Stats{QueuedBytes: c.queued, UsedBytes: c.ring.Used(), Reclaimable: full != 0, Blocked: c.blocked}
+	return Stats{QueuedBytes: c.space.reserved, UsedBytes: c.ring.Used(), Reclaimable: full != 0, Blocked: c.space.ringFull}
 }
 
 // commitMetrics holds the quorate_wal_* metrics.

@@ -33,6 +33,25 @@ type Hooks interface {
 	Bypassed(offset int64) bool
 }
 
+// logTable is what the committer knows about the partition logs. Committer.mu guards it.
+type logTable struct {
+	open     map[*Participant]struct{}
+	dirty    []*Participant     // logs with frames that no checkpoint covers
+	lastFile map[Owner]uint64   // the last ring file with a frame of each log
+	points   map[Owner]Point    // where recovery of each log begins
+	replayed map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
+	deleted  map[Owner]struct{} // deleted logs that may still have a point or frames on disk
+}
+
+func newLogTable() logTable {
+	return logTable{
+		open:     map[*Participant]struct{}{},
+		lastFile: map[Owner]uint64{},
+		points:   map[Owner]Point{},
+		deleted:  map[Owner]struct{}{},
+	}
+}
+
 // A Participant is one partition log's membership in the commit log.
 type Participant struct {
 	c     *Committer
@@ -63,11 +82,11 @@ func (p *Participant) Join(c *Committer, owner Owner, dir string) *Participant {
 func (p *Participant) Recovered() (point Point, replayed Place) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
-	point, ok := p.c.points[p.owner]
+	point, ok := p.c.logs.points[p.owner]
 	if !ok {
 		point = NoPoint
 	}
-	return point, p.c.redone[p.owner]
+	return point, p.c.logs.replayed[p.owner]
 }
 
 // Attach registers the opened log and its current recovery point.
@@ -78,11 +97,11 @@ func (p *Participant) Attach(hooks Hooks, point Point) error {
 	if err := c.err(); err != nil {
 		return err
 	}
-	c.logs[p] = struct{}{}
+	c.logs.open[p] = struct{}{}
 	p.hooks, p.attached = hooks, true
-	c.points[p.owner] = point
-	delete(c.redone, p.owner)
-	delete(c.deleted, p.owner) // the new log's barrier has invalidated the old point
+	c.logs.points[p.owner] = point
+	delete(c.logs.replayed, p.owner)
+	delete(c.logs.deleted, p.owner) // the new log's barrier has invalidated the old point
 	return nil
 }
 
@@ -130,7 +149,7 @@ func (p *Participant) Await(ctx context.Context, done func() (bool, error)) erro
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
-		kick(p.c.atOnce)
+		kick(p.c.wake.roundNow)
 		select {
 		case <-ended:
 		case <-ctx.Done():
@@ -143,7 +162,7 @@ func (p *Participant) Await(ctx context.Context, done func() (bool, error)) erro
 func (p *Participant) SetPoint(point Point) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
-	p.c.points[p.owner] = point
+	p.c.logs.points[p.owner] = point
 }
 
 // Barrier durably invalidates the log's earlier frames and its recovery point. The caller has synced
@@ -172,7 +191,7 @@ func (p *Participant) Floor(base int64) error {
 		return err
 	}
 	c.mu.Lock()
-	_, hasFrames := c.owners[p.owner]
+	_, hasFrames := c.logs.lastFile[p.owner]
 	c.mu.Unlock()
 	if !hasFrames {
 		return nil
@@ -190,7 +209,7 @@ func (p *Participant) commitBarrier(base int64) error {
 func (p *Participant) Detach() {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
-	delete(p.c.logs, p)
+	delete(p.c.logs.open, p)
 }
 
 // Drop forgets the recovery point of a deleted log. The point stays on disk until the points are next
@@ -199,16 +218,16 @@ func (p *Participant) Drop() {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	if p.forgetPoint() {
-		p.c.deleted[p.owner] = struct{}{}
+		p.c.logs.deleted[p.owner] = struct{}{}
 	}
 }
 
 // forgetPoint removes the recovery point from memory and reports whether the disk may still hold a
 // point or frames of this owner. The caller holds c.mu.
 func (p *Participant) forgetPoint() (onDisk bool) {
-	_, hasPoint := p.c.points[p.owner]
-	_, hasFrames := p.c.owners[p.owner]
-	_, deleted := p.c.deleted[p.owner]
-	delete(p.c.points, p.owner)
+	_, hasPoint := p.c.logs.points[p.owner]
+	_, hasFrames := p.c.logs.lastFile[p.owner]
+	_, deleted := p.c.logs.deleted[p.owner]
+	delete(p.c.logs.points, p.owner)
 	return hasPoint || hasFrames || deleted
 }

@@ -75,14 +75,14 @@ func (c *Committer) recover(layout Logs) error {
 		}
 	}
 	r.dropGone()
-	c.redone = r.redone
+	c.logs.replayed = r.redone
 	if frames > 0 {
 		c.log.Info("replayed commit log", "dir", c.cfg.Dir, "frames", frames, "written", r.written, "logs", len(r.logs))
 	}
 	if err := c.ring.Begin(encodePoints(points)); err != nil {
 		return err
 	}
-	c.points = points
+	c.logs.points = points
 	return c.claim.bind()
 }
 

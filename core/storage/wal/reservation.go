@@ -28,6 +28,13 @@ func (r *Reservation) consume(n int) (missing int) {
 	return n - used
 }
 
+// queueSpace accounts for the space in the queue. Committer.mu guards it.
+type queueSpace struct {
+	reserved   int64       // payload bytes reserved and not yet committed
+	ringFull   bool        // appends must wait for a checkpoint
+	applicants []applicant // oldest first
+}
+
 // An applicant waits for queue space.
 type applicant struct {
 	bytes  int
@@ -48,16 +55,16 @@ func (c *Committer) admit(p *Participant, n int, waits func()) error {
 		return c.reserve(n)
 	}
 	a := applicant{n, make(chan error, 1)}
-	c.applicants = append(c.applicants, a)
+	c.space.applicants = append(c.space.applicants, a)
 	c.mu.Unlock()
 	c.metrics.stalls.Inc()
-	kick(c.atOnce)
+	kick(c.wake.roundNow)
 	return <-a.answer
 }
 
 // mustWait reports whether a new request for n bytes has to wait. c.mu is held.
 func (c *Committer) mustWait(p *Participant, n int) bool {
-	return c.err() == nil && (len(c.applicants) > 0 || !c.roomFor(n)) && !c.mayOvertake(p, n)
+	return c.err() == nil && (len(c.space.applicants) > 0 || !c.roomFor(n)) && !c.mayOvertake(p, n)
 }
 
 // overtakingShare is the fraction by which small appends may overfill the queue.
@@ -67,14 +74,14 @@ const overtakingShare = 8
 // starves no applicant, because those syncs end while the large appends wait. c.mu is held.
 func (c *Committer) mayOvertake(p *Participant, n int) bool {
 	limit := c.queueBytes()
-	return !c.blocked && c.drainers.busyWithOthers(p) && !p.isLarge(n) && c.queued+int64(n) <= limit+limit/overtakingShare
+	return !c.space.ringFull && c.drainers.busyWithOthers(p) && !p.isLarge(n) && c.space.reserved+int64(n) <= limit+limit/overtakingShare
 }
 
 // admitApplicants answers the oldest applicants that fit, or all once the committer has stopped. c.mu is held.
 func (c *Committer) admitApplicants() {
-	for len(c.applicants) > 0 && (c.err() != nil || c.roomFor(c.applicants[0].bytes)) {
-		a := c.applicants[0]
-		c.applicants = c.applicants[1:]
+	for len(c.space.applicants) > 0 && (c.err() != nil || c.roomFor(c.space.applicants[0].bytes)) {
+		a := c.space.applicants[0]
+		c.space.applicants = c.space.applicants[1:]
 		a.answer <- c.reserve(a.bytes)
 	}
 }
@@ -84,13 +91,13 @@ func (c *Committer) reserve(n int) error {
 	if err := c.err(); err != nil {
 		return err
 	}
-	c.queued += int64(n)
+	c.space.reserved += int64(n)
 	return nil
 }
 
 // roomFor reports whether n more bytes may be queued. c.mu is held.
 func (c *Committer) roomFor(n int) bool {
-	return !c.blocked && (c.queued == 0 || c.queued+int64(n) <= c.queueBytes())
+	return !c.space.ringFull && (c.space.reserved == 0 || c.space.reserved+int64(n) <= c.queueBytes())
 }
 
 // queueBytes limits the queue to one file on a small disk, because a round is written even if the ring has to grow for it.
@@ -105,13 +112,13 @@ func (c *Committer) queueBytes() int64 {
 func (c *Committer) overdraw(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued += int64(n)
+	c.space.reserved += int64(n)
 }
 
 // unreserve returns reserved bytes that were not queued.
 func (c *Committer) unreserve(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued -= int64(n)
+	c.space.reserved -= int64(n)
 	c.admitApplicants()
 }

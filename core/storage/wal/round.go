@@ -2,10 +2,18 @@ package wal
 
 import (
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
+
+// roundWriter is the state of the goroutine that writes to the ring.
+type roundWriter struct {
+	mu      sync.Mutex // held for a whole commitQueue; guards the other fields
+	current round
+	limit   roundLimit
+}
 
 // An urgency says when a frame needs its round.
 type urgency int
@@ -16,11 +24,11 @@ const (
 	whenDue           // a lazy append: within SyncInterval
 )
 
-// add queues a frame, whose batches are already counted in queued.
+// add queues a frame, whose batches are already counted in space.reserved.
 func (c *Committer) add(f ring.Frame, end commitEnd, u urgency) {
 	c.mu.Lock()
 	slot := c.queue.add(f, end, u, c.cfg.PartBytes)
-	if u == whenDue && c.queue.bytes >= c.syncIntervalBytes.Load() || len(c.applicants) > 0 {
+	if u == whenDue && c.queue.bytes >= c.lazy.bytes.Load() || len(c.space.applicants) > 0 {
 		u = immediate
 	}
 	c.mu.Unlock()
@@ -31,7 +39,7 @@ func (c *Committer) add(f ring.Frame, end commitEnd, u urgency) {
 	case deferred:
 		c.deferral.add()
 	case whenDue:
-		kick(c.soon)
+		kick(c.wake.roundSoon)
 	}
 }
 
@@ -43,8 +51,8 @@ func (c *Committer) Commit() error {
 
 // commitQueue makes the queued frames durable.
 func (c *Committer) commitQueue() error {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.rounds.mu.Lock()
+	defer c.rounds.mu.Unlock()
 	c.mu.Lock()
 	parts, err := len(c.queue.parts), c.err()
 	c.mu.Unlock()
@@ -61,12 +69,12 @@ func (c *Committer) commitQueue() error {
 	return err
 }
 
-// runRound commits the oldest parts and returns their number. The caller holds turn.
+// runRound commits the oldest parts and returns their number. The caller holds rounds.mu.
 func (c *Committer) runRound() (parts int, err error) {
-	r := &c.round
+	r := &c.rounds.current
 	c.mu.Lock()
 	if err = c.err(); err == nil {
-		c.queue.take(r, c.limit.bytes)
+		c.queue.take(r, c.rounds.limit.bytes)
 	}
 	c.mu.Unlock()
 	if err != nil {
@@ -78,7 +86,7 @@ func (c *Committer) runRound() (parts int, err error) {
 	}
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
-	c.limit.observe(r.bytes, writing, syncing)
+	c.rounds.limit.observe(r.bytes, writing, syncing)
 	parts = len(r.parts)
 	c.publish(r)
 	return parts, nil
@@ -101,17 +109,17 @@ func (c *Committer) publish(r *round) {
 			c.notify(e.log)
 		}
 	}
-	c.queued -= r.copied + r.inPlace
-	c.blocked = c.full()
-	c.progress.mark(awaitingRoom, c.blocked)
+	c.space.reserved -= r.copied + r.inPlace
+	c.space.ringFull = c.full()
+	c.progress.mark(awaitingRoom, c.space.ringFull)
 	c.wakeAll()
 	r.recycle()
 	c.mu.Unlock()
 	if c.ring.NeedsFile() {
-		kick(c.wantFiles)
+		kick(c.wake.files)
 	}
 	if full, _ := c.ring.Full(); full != 0 {
-		kick(c.wantCheckpoint)
+		kick(c.wake.checkpoints)
 	}
 }
 
@@ -120,11 +128,11 @@ func (c *Committer) publish(r *round) {
 func (c *Committer) note(l *Participant, file uint64) {
 	if l.framesIn != file {
 		l.framesIn = file
-		c.owners[l.owner] = file
+		c.logs.lastFile[l.owner] = file
 	}
 	if l.attached && l.dirtySince == 0 {
 		l.dirtySince = file
-		c.dirty = append(c.dirty, l)
+		c.logs.dirty = append(c.logs.dirty, l)
 	}
 }
 
@@ -133,11 +141,11 @@ func (c *Committer) notify(logs ...*Participant) {
 	for _, l := range logs {
 		if l.attached && !l.notifying {
 			l.notifying = true
-			c.pending = append(c.pending, l)
+			c.toNotify = append(c.toNotify, l)
 		}
 	}
-	if len(c.pending) > 0 {
-		kick(c.moved)
+	if len(c.toNotify) > 0 {
+		kick(c.wake.notifier)
 	}
 }
 
@@ -148,10 +156,10 @@ func (c *Committer) nextRound() <-chan struct{} {
 	if c.err() != nil {
 		return closedChannel
 	}
-	if c.waiting == nil {
-		c.waiting = make(chan struct{})
+	if c.roundEnded == nil {
+		c.roundEnded = make(chan struct{})
 	}
-	return c.waiting
+	return c.roundEnded
 }
 
 var closedChannel = func() chan struct{} {

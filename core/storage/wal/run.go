@@ -3,27 +3,52 @@ package wal
 import (
 	"context"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
+// workers tracks the committer's goroutines.
+type workers struct {
+	stop    context.CancelFunc // nil with WithManualSteps
+	running sync.WaitGroup
+}
+
+// wakeups are the channels that wake the workers. Each has a capacity of 1; see kick.
+type wakeups struct {
+	roundNow    chan struct{} // run a round now
+	roundSoon   chan struct{} // run a round within SyncInterval
+	notifier    chan struct{} // toNotify is not empty
+	files       chan struct{} // prepare a ring file
+	checkpoints chan struct{} // ring files could be freed
+}
+
+func newWakeups() wakeups {
+	signal := func() chan struct{} { return make(chan struct{}, 1) }
+	return wakeups{signal(), signal(), signal(), signal(), signal()}
+}
+
+// lazyLimits bound how long lazy appends wait for a round, and how many bytes may wait. See SetSyncLimits.
+type lazyLimits struct{ interval, bytes atomic.Int64 }
+
 // start runs rounds, maintenance and callbacks until Close.
 func (c *Committer) start() {
 	ctx, stop := context.WithCancel(context.Background())
-	c.stop = stop
+	c.workers.stop = stop
 	for _, run := range []func(context.Context){c.runRounds, c.runFiles, c.runCheckpoints, runTrims, c.runFlushes, c.runNotifier} {
-		c.running.Go(func() { run(ctx) })
+		c.workers.running.Go(func() { run(ctx) })
 	}
 }
 
 // SetSyncLimits replaces CommitConfig.SyncInterval and SyncIntervalBytes for later appends. Both must be positive.
 func (c *Committer) SetSyncLimits(interval time.Duration, bytes int64) {
-	c.syncInterval.Store(int64(interval))
-	c.syncIntervalBytes.Store(bytes)
+	c.lazy.interval.Store(int64(interval))
+	c.lazy.bytes.Store(bytes)
 }
 
-func (c *Committer) lazyWait() time.Duration { return time.Duration(c.syncInterval.Load()) }
+func (c *Committer) lazyWait() time.Duration { return time.Duration(c.lazy.interval.Load()) }
 
 // runRounds commits the queue on request, or after SyncInterval if it holds only lazy appends.
 func (c *Committer) runRounds(ctx context.Context) {
@@ -34,22 +59,22 @@ func (c *Committer) runRounds(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.soon:
+		case <-c.wake.roundSoon:
 			if !armed {
 				timer.Reset(c.lazyWait())
 				armed = true
 			}
 			continue
 		case <-timer.C:
-		case <-c.atOnce:
+		case <-c.wake.roundNow:
 		}
 		timer.Stop()
 		began := time.Now()
 		// The goroutines that the last round woke are queued on this thread's processor, and would wait
 		// there while it blocks on the disk.
 		runtime.Gosched()
-		_ = c.commitQueue()                 // every log is notified of an error
-		if armed = len(c.soon) > 0; armed { // these appends may have waited for the whole Commit already
+		_ = c.commitQueue()                           // every log is notified of an error
+		if armed = len(c.wake.roundSoon) > 0; armed { // these appends may have waited for the whole Commit already
 			timer.Reset(c.lazyWait() - time.Since(began))
 		}
 	}
@@ -65,7 +90,7 @@ func (c *Committer) runFiles(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.wantFiles:
+		case <-c.wake.files:
 		}
 		if err := c.Prepare(); err != nil {
 			c.log.Warn("cannot prepare a commit log file; retrying in a minute", "dir", c.cfg.Dir, "error", err)
@@ -84,7 +109,7 @@ func (c *Committer) runCheckpoints(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-c.wantCheckpoint:
+		case <-c.wake.checkpoints:
 		}
 		full, _ := c.ring.Full()
 		wait := c.cfg.CheckpointInterval - time.Since(last)
@@ -125,7 +150,7 @@ func (c *Committer) runNotifier(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.moved:
+		case <-c.wake.notifier:
 		}
 		logs = c.takePending(logs[:0])
 		c.progress.mark(notifying, true)
@@ -140,11 +165,11 @@ func (c *Committer) runNotifier(ctx context.Context) {
 func (c *Committer) takePending(into []*Participant) []*Participant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	into = append(into, c.pending...)
-	for i, l := range c.pending {
+	into = append(into, c.toNotify...)
+	for i, l := range c.toNotify {
 		l.notifying = false
-		c.pending[i] = nil
+		c.toNotify[i] = nil
 	}
-	c.pending = c.pending[:0]
+	c.toNotify = c.toNotify[:0]
 	return into
 }
