@@ -13,8 +13,8 @@ func (t *term[M]) answer(turn *Turn, timeout time.Duration) {
 	if len(turn.committed) == 0 {
 		return
 	}
-	if end := t.seenBy(turn.key); end > t.settled {
-		t.park(turn, end, timeout)
+	if end := t.seenBy(turn.key); end > t.committedEnd {
+		t.deferResponse(turn, end, timeout)
 		return
 	}
 	call(turn.committed, nil)
@@ -23,17 +23,17 @@ func (t *term[M]) answer(turn *Turn, timeout time.Duration) {
 // seenBy returns the end offset of the records that an event with this key may have seen.
 func (t *term[M]) seenBy(key string) int64 {
 	if key == "" {
-		return t.allEnd
+		return t.logEnd
 	}
-	end := max(t.unsettled[key], t.unsettled[""])
-	if end <= t.settled {
-		delete(t.unsettled, key)
+	end := max(t.uncommitted[key], t.uncommitted[""])
+	if end <= t.committedEnd {
+		delete(t.uncommitted, key)
 	}
 	return end
 }
 
-func (t *term[M]) park(turn *Turn, end int64, timeout time.Duration) {
-	t.parked = append(t.parked, parked{
+func (t *term[M]) deferResponse(turn *Turn, end int64, timeout time.Duration) {
+	t.deferred = append(t.deferred, deferredResponse{
 		key:      turn.key,
 		end:      end,
 		deadline: time.Now().Add(timeout),
@@ -49,14 +49,14 @@ type awaited[M Machine] struct {
 	err  error
 }
 
-// await starts a helper that waits for the oldest parked turn to commit.
+// await starts a helper that waits for the oldest deferred turn to commit.
 func (s *Shard[M]) await() {
 	t := s.term
-	if t == nil || t.awaiting || len(t.parked) == 0 {
+	if t == nil || t.awaiting || len(t.deferred) == 0 {
 		return
 	}
 	t.awaiting = true
-	oldest := t.parked[0]
+	oldest := t.deferred[0]
 	t.help(func(ctx context.Context) {
 		waiting, cancel := context.WithDeadline(ctx, oldest.deadline)
 		defer cancel()
@@ -77,7 +77,7 @@ func (s *Shard[M]) release(a awaited[M]) {
 	t.awaiting = false
 	switch {
 	case a.err == nil:
-		t.settled = max(t.settled, a.end)
+		t.committedEnd = max(t.committedEnd, a.end)
 		t.releaseTo(a.end, nil)
 	case isSlow(a.err):
 		t.releaseTo(a.end, ErrUncertain)
@@ -91,12 +91,12 @@ func (s *Shard[M]) release(a awaited[M]) {
 
 func (t *term[M]) releaseTo(end int64, err error) {
 	n := 0
-	for ; n < len(t.parked) && t.parked[n].end <= end; n++ {
-		p := &t.parked[n]
-		if err == nil && t.unsettled[p.key] == p.end {
-			delete(t.unsettled, p.key)
+	for ; n < len(t.deferred) && t.deferred[n].end <= end; n++ {
+		p := &t.deferred[n]
+		if err == nil && t.uncommitted[p.key] == p.end {
+			delete(t.uncommitted, p.key)
 		}
 		call(p.answers, err)
 	}
-	t.parked = slices.Delete(t.parked, 0, n)
+	t.deferred = slices.Delete(t.deferred, 0, n)
 }

@@ -43,20 +43,20 @@ func TestRepeatedReadsWaitForTheSameWrite(t *testing.T) {
 	})
 }
 
-func TestKeyIsUnsettledUntilItsLastWriteCommits(t *testing.T) {
-	current := term[*register]{unsettled: map[string]int64{"a": 2}, parked: []parked{{key: "a", end: 1}, {key: "a", end: 2}}}
+func TestKeyIsUncommittedUntilItsLastWriteCommits(t *testing.T) {
+	current := term[*register]{uncommitted: map[string]int64{"a": 2}, deferred: []deferredResponse{{key: "a", end: 1}, {key: "a", end: 2}}}
 	current.releaseTo(1, nil)
 	if got := current.seenBy("a"); got != 2 {
 		t.Errorf("a read waits for offset %d, want 2", got)
 	}
 	current.releaseTo(2, nil)
-	if len(current.unsettled) != 0 {
-		t.Errorf("committed keys are still tracked: %v", current.unsettled)
+	if len(current.uncommitted) != 0 {
+		t.Errorf("committed keys are still tracked: %v", current.uncommitted)
 	}
 }
 
 func TestShardPausesWhileTooManyAnswersWait(t *testing.T) {
-	run(t, func(c *Config) { c.MaxParked = 1 }, func(t *testing.T, b *bubble) {
+	run(t, func(c *Config) { c.MaxDeferred = 1 }, func(t *testing.T, b *bubble) {
 		b.log.Hold()
 		first := later(func() error { return b.put(t.Context(), "a", "1") })
 		second := later(func() error { return b.put(t.Context(), "b", "1") })

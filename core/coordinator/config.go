@@ -14,9 +14,9 @@ type Config struct {
 	// mailbox full is answered COORDINATOR_NOT_AVAILABLE, which clients retry.
 	// Default 1024.
 	MailboxLength int
-	// MaxParked is how many turns may wait for their batch to be committed; beyond that,
+	// MaxDeferred is how many turns may wait for their batch to be committed; beyond that,
 	// the shard accepts no events until the partition has caught up. Default 8192.
-	MaxParked int
+	MaxDeferred int
 	// MaxBatchBytes is the size at which a batch is closed. A single turn that writes more is
 	// still sent, and the partition applies its own limit (100 MiB). Default 512 KiB.
 	MaxBatchBytes int
@@ -35,7 +35,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		MailboxLength: 1024,
-		MaxParked:     8192,
+		MaxDeferred:   8192,
 		MaxBatchBytes: 512 << 10,
 		WriteTimeout:  5 * time.Second,
 		LoadBytes:     1 << 20,
@@ -51,7 +51,7 @@ func (c Config) Validate() error {
 		value int64
 	}{
 		{"mailbox length", int64(c.MailboxLength)},
-		{"maximum number of parked turns", int64(c.MaxParked)},
+		{"maximum number of deferred turns", int64(c.MaxDeferred)},
 		{"maximum batch bytes", int64(c.MaxBatchBytes)},
 		{"write timeout", int64(c.WriteTimeout)},
 		{"load bytes", int64(c.LoadBytes)},

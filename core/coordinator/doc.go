@@ -3,7 +3,7 @@
 //
 // A Shard is one such machine, together with the only goroutine that accesses it. Events
 // arrive through a bounded mailbox, read the machine's state and write records. The records of
-// a round are appended as one batch and replayed into the machine. The responses are sent when
+// consecutive events are appended as one batch and replayed into the machine. The responses are sent when
 // the batch is committed on the in-sync replicas.
 //
 // A broker that becomes the partition's leader replays the log into a new machine, and serves

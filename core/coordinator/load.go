@@ -144,8 +144,8 @@ func (s *Shard[M]) start(l loaded[M]) {
 		return
 	}
 	t.serving = true
-	t.allEnd, t.settled = l.end, l.end
+	t.logEnd, t.committedEnd = l.end, l.end
 	s.log.Info("the coordinator has loaded its partition", "leader_epoch", t.epoch, "records", l.records, "took", l.took)
-	s.turn("", t.machine.Start)
+	s.execute("", t.machine.Start)
 	s.flush()
 }

@@ -112,7 +112,7 @@ func (s *Shard[M]) Run(ctx context.Context) {
 		case ev := <-s.open():
 			s.step.Begin()
 			s.follow(ctx) // select may have passed over the wake-up of an earlier Lead
-			s.round(ev)
+			s.handleEvents(ev)
 		case l := <-s.loaded:
 			s.step.Begin()
 			s.start(l)
@@ -121,14 +121,14 @@ func (s *Shard[M]) Run(ctx context.Context) {
 			s.release(a)
 		case <-clock.C:
 			s.step.Begin()
-			s.fire()
+			s.runTimers()
 		}
 	}
 }
 
 // open returns the mailbox, or nil while too many turns are waiting to commit.
 func (s *Shard[M]) open() <-chan Event[M] {
-	if s.term != nil && len(s.term.parked) >= s.cfg.MaxParked {
+	if s.term != nil && len(s.term.deferred) >= s.cfg.MaxDeferred {
 		return nil
 	}
 	return s.mailbox

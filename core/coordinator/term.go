@@ -21,22 +21,19 @@ type term[M Machine] struct {
 	cancel  context.CancelFunc
 	helpers sync.WaitGroup // the loader, then the commit waiter
 
-	batch     []*Turn // not appended yet
-	batchKeys map[string]struct{}
-	batchSize int
-	builder   *record.Builder
+	batch batch
 
-	parked   []parked // ordered by end offset
-	awaiting bool     // a helper is waiting for the first parked turn
-	// unsettled maps each key to the end offset of its last append. A key is removed once that
+	deferred []deferredResponse // ordered by end offset
+	awaiting bool               // a helper is waiting for the first deferred turn
+	// uncommitted maps each key to the end offset of its last append. A key is removed once that
 	// offset is committed, no later than its next lookup.
-	unsettled map[string]int64
-	allEnd    int64 // end offset of the last append
-	settled   int64 // everything before it is committed
+	uncommitted  map[string]int64
+	logEnd       int64 // end offset of the last append
+	committedEnd int64 // everything before it is committed
 }
 
-// parked holds the answers of a turn until the partition has committed up to end.
-type parked struct {
+// deferredResponse holds the answers of a turn until the partition has committed up to end.
+type deferredResponse struct {
 	key      string
 	end      int64
 	deadline time.Time
@@ -54,14 +51,13 @@ func (s *Shard[M]) begin(ctx context.Context, epoch int32) {
 	ctx, cancel := context.WithCancel(ctx)
 	timers := &Timers{}
 	t := &term[M]{
-		epoch:     epoch,
-		partition: p,
-		timers:    timers,
-		machine:   s.newMachine(timers),
-		cancel:    cancel,
-		builder:   record.NewBuilder(),
-		batchKeys: map[string]struct{}{},
-		unsettled: map[string]int64{},
+		epoch:       epoch,
+		partition:   p,
+		timers:      timers,
+		machine:     s.newMachine(timers),
+		cancel:      cancel,
+		batch:       batch{keys: map[string]struct{}{}, builder: record.NewBuilder()},
+		uncommitted: map[string]int64{},
 	}
 	t.help = func(f func(context.Context)) { t.helpers.Go(func() { f(ctx) }) }
 	s.term = t
@@ -84,11 +80,10 @@ func (s *Shard[M]) end(err error) {
 	if !t.serving {
 		return
 	}
-	for _, turn := range t.batch {
-		call(turn.applied, err)
-		call(turn.committed, err)
+	for _, turn := range t.batch.turns {
+		turn.fail(err)
 	}
-	for _, p := range t.parked {
+	for _, p := range t.deferred {
 		call(p.answers, err)
 	}
 	t.machine.Stop(err)

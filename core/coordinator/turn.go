@@ -110,6 +110,12 @@ func (t *Turn) OnApplied(f func(err error)) { t.applied = append(t.applied, f) }
 // may or may not commit later.
 func (t *Turn) OnCommitted(f func(err error)) { t.committed = append(t.committed, f) }
 
+// fail reports err to all of the turn's callbacks.
+func (t *Turn) fail(err error) {
+	call(t.applied, err)
+	call(t.committed, err)
+}
+
 func call(fs []func(error), err error) {
 	for _, f := range fs {
 		f(err)
