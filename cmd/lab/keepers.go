@@ -2,13 +2,15 @@ package lab
 
 import "github.com/quorate/quorate/consensus/consensustest/links"
 
-// belowKeepers returns the node's children, with those of an external plugin's keeper in its place.
-func (n *Node) belowKeepers() (pids []int) {
-	for _, pid := range links.Children(n.PID()) {
-		if isKeeper(pid) {
-			pids = append(pids, links.Children(pid)...)
+// pluginCandidates returns the ids of the processes that may be the node's plugins. A built-in plugin is a child
+// of the node. An external plugin is a grandchild: its parent is a keeper, the supervisor process that kills
+// everything the plugin leaves behind.
+func (n *Node) pluginCandidates() (pids []int) {
+	for _, child := range links.Children(n.PID()) {
+		if isKeeper(child) {
+			pids = append(pids, links.Children(child)...)
 		} else {
-			pids = append(pids, pid)
+			pids = append(pids, child)
 		}
 	}
 	return pids

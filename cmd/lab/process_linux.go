@@ -16,7 +16,7 @@ func dieWithParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsi
 
 // PluginPIDs returns the process ids of the node's consensus plugins.
 func (n *Node) PluginPIDs() ([]int, error) {
-	return slices.DeleteFunc(n.belowKeepers(), func(pid int) bool {
+	return slices.DeleteFunc(n.pluginCandidates(), func(pid int) bool {
 		cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		return err != nil || !n.cluster.isPlugin(cmdline)
 	}), nil

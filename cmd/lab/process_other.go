@@ -17,7 +17,7 @@ func dieWithParent() *syscall.SysProcAttr { return nil }
 
 // PluginPIDs returns the process ids of the node's consensus plugins.
 func (n *Node) PluginPIDs() ([]int, error) {
-	pids := n.belowKeepers()
+	pids := n.pluginCandidates()
 	if len(pids) == 0 {
 		return nil, fmt.Errorf("pgrep finds no plugin process of node %d", n.ID)
 	}

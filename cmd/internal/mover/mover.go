@@ -143,14 +143,14 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 	}
 	r.report.compare(before, after)
 	if r.report.verdict, err = g.verdict(after); err == nil && len(g.emptied()) > 0 {
-		err = r.clear(ctx, g.emptied())
+		err = r.verifyDrain(ctx, g.emptied())
 	}
 	return errors.Join(r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printResult), err)
 }
 
-// clear finds out whether the disks of brokers without replicas may be erased, and adds that to the report.
-func (r *run) clear(ctx context.Context, emptied drain) (err error) {
-	if r.report.Drained, err = r.cluster.clear(ctx, r.cmd, emptied); err != nil {
+// verifyDrain finds out whether the disks of brokers without replicas may be erased, and adds that to the report.
+func (r *run) verifyDrain(ctx context.Context, emptied drain) (err error) {
+	if r.report.Drained, err = r.cluster.verifyDrain(ctx, r.cmd, emptied); err != nil {
 		r.report.verdict = ""
 		return r.stopped(ctx, err)
 	}
