@@ -31,12 +31,7 @@ func loadAPI(module string, patterns ...string) (api, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("load %s: %w", p.ID, p.Errors[0])
 		}
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
-			a[p.PkgPath] = p.Types
-		}
-	}
-	if len(a) == 0 {
-		return nil, fmt.Errorf("%s has no public package that matches %s", module, strings.Join(patterns, " or "))
+		a[p.PkgPath] = p.Types
 	}
 	return a, nil
 }

@@ -50,6 +50,19 @@ func TestCheckNeedsARelease(t *testing.T) {
 	}
 }
 
+func TestPublicPackages(t *testing.T) {
+	const section = "## Go packages\n\nRun `make`.\n\n| for | packages |\n|---|---|\n| x | `a`, `a/b` |\n| y | `c` |\n\n"
+	const other = "## Other\n\n| `d` |\n\n"
+	got, err := publicPackages([]byte(other + section + other))
+	must(t, err)
+	if want := "./a ./a/b ./c"; strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
+	}
+	if got, err := publicPackages([]byte(other)); err == nil {
+		t.Errorf("got %q without the section, want an error", got)
+	}
+}
+
 // apiOf returns an API with the declarations in package kit, or an empty API if there are none.
 func apiOf(t *testing.T, declarations string) api {
 	t.Helper()

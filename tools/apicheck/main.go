@@ -1,4 +1,4 @@
-// Command apicheck compares the public Go packages with those of the last release, and fails
+// Command apicheck compares the Go packages that the manual names with the last release, and fails
 // if a program written against that release may no longer compile. `make api-check` runs it.
 //
 // released.zip holds the release's type information, so the check needs no git history.
@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 )
 
 func main() {
@@ -27,10 +28,35 @@ func main() {
 	}
 }
 
-// public matches the packages that other modules may import. A pattern whose folder is missing is an error.
-var public = []string{"./consensus/...", "./protocol/...", "./plugins/...", "./test/quoratetest/..."}
+// manualPage names the public packages, in a table under the heading "Go packages".
+const manualPage = "docs/formats/versions.md"
+
+var (
+	packageTable = regexp.MustCompile(`(?sm)^## Go packages\n.*?^(\|.*?)\n\n`)
+	quotedPath   = regexp.MustCompile("`([^`]+)`")
+)
+
+// publicPackages returns a pattern for each package that the manual's page promises to keep compatible.
+func publicPackages(page []byte) (patterns []string, err error) {
+	table := packageTable.FindSubmatch(page)
+	if table == nil {
+		return nil, fmt.Errorf("%s has no table under the heading Go packages", manualPage)
+	}
+	for _, path := range quotedPath.FindAllSubmatch(table[1], -1) {
+		patterns = append(patterns, "./"+string(path[1]))
+	}
+	return patterns, nil
+}
 
 func run(module, dir string, record bool) error {
+	page, err := os.ReadFile(filepath.Join(module, manualPage))
+	if err != nil {
+		return err
+	}
+	public, err := publicPackages(page)
+	if err != nil {
+		return err
+	}
 	current, err := loadAPI(module, public...)
 	if err != nil {
 		return err
