@@ -224,6 +224,10 @@ type fork struct {
 	proven bool
 }
 
+// longestCopyLag is well above the time that package metacopy lets pass between two copies while the metadata changes. A copy
+// that is newer than another by more than this has entries that the other's node has not applied.
+const longestCopyLag = 30 * time.Second
+
 // forkIn returns nil if nothing speaks against the newest version.
 func forkIn(all branch) *fork {
 	head := all.head()
@@ -235,18 +239,28 @@ func forkIn(all branch) *fork {
 	}
 	// A store that has gone back grows to its former length again, and a revoked ACL leaves no trace. It then only shows that
 	// a minority has continued alone.
-	older := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.confirms(head) })
-	if !head.isCopy() || 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
+	if !head.isCopy() {
+		return nil
+	}
+	behind := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.hasSaved(head) })
+	overwriters := head.overwriters(behind)
+	confirms := func(v version) bool {
+		// A store that has lost the start of a term gives it out again, so the entries that v has applied in it may not be head's.
+		outlived := head.Copied.Sub(v.Copied) > longestCopyLag
+		mayRepeatTerm := behind.has(v.Node) && v.AppliedTerm == head.Log.Term && (outlived || len(overwriters) > 0)
+		return v.confirms(head) && !mayRepeatTerm
+	}
+	older := behind.where(func(v version) bool { return !confirms(v) })
+	if 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
 		return nil
 	}
 	// A node's copy may only lag, and its records then show which side it is on.
-	overwriters := head.overwriters(older)
 	hasOverwritten := func(v version) bool { return slices.Contains(overwriters, v.Node) }
 	older = older.where(func(v version) bool { return !hasOverwritten(v) })
 	if len(older) == 0 {
 		return nil
 	}
-	newer := all.where(func(v version) bool { return v.confirms(head) || hasOverwritten(v) })
+	newer := all.where(func(v version) bool { return confirms(v) || hasOverwritten(v) })
 	return &fork{newer: newer, older: older, proven: len(overwriters) > 0}
 }
 
@@ -309,7 +323,12 @@ func (v version) comparesWith(w version) bool {
 // confirms reports whether v has seen the term and the registrations that head ends with.
 func (v version) confirms(head version) bool {
 	hasApplied := v.AppliedTerm >= head.Log.Term && v.Applied >= head.Log.Index
-	return hasApplied || v.Log.Term >= head.Log.Term && v.Log.BrokerEpoch >= head.Log.BrokerEpoch
+	return hasApplied || v.hasSaved(head)
+}
+
+// hasSaved is like confirms, but goes only by v's metadata, which may lag behind the entries that its node has applied.
+func (v version) hasSaved(head version) bool {
+	return v.Log.Term >= head.Log.Term && v.Log.BrokerEpoch >= head.Log.BrokerEpoch
 }
 
 type entry struct{ term, index uint64 }

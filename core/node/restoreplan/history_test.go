@@ -118,6 +118,39 @@ func TestOverwrittenRecordsProveAFork(t *testing.T) {
 	}
 }
 
+// Node 3 has registered again, and has continued a store alone in the term that the others had used too. They were killed, and had
+// applied more entries than it has.
+func TestARepeatedTermConfirmsNothing(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	dumped, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	for name, tt := range map[string]struct {
+		own   nodeCopy
+		later time.Duration // than the others' copies
+		want  string
+	}{
+		"it has overwritten their records": {logOf(3, 2, 0, 0, 1, 1), time.Second, "1"},
+		"it has run long after them":       {logOf(3, 1, 0, 0), time.Minute, "refused"},
+		"their copies may only lag":        {logOf(3, 1, 0, 0), time.Second, "3"},
+	} {
+		surveys := []Survey{holding(t, 1, changed, 2, 40), holding(t, 2, changed, 2, 40), holding(t, 3, dumped, 2, 44)}
+		for i, c := range []nodeCopy{logOf(1, 51, 0, 0), logOf(2, 51, 0, 0), tt.own} {
+			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+		}
+		surveys[0].Applied, surveys[1].Applied = 46, 46
+		surveys[2].Log.BrokerEpoch++
+		surveys[2].Copied = surveys[2].Copied.Add(tt.later)
+		got := "refused"
+		kept, err := chooseHistory(surveys, nil)
+		if !errors.Is(err, ErrTwoHistories) {
+			must.NoError(t, err)
+			got = fmt.Sprint(kept.Node)
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
 // Node 3 has continued a store alone in a leader epoch that the others had used too, and one side has deleted the epoch's first batch.
 func TestATrimHidesNoRepeatedEpoch(t *testing.T) {
 	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
