@@ -130,6 +130,18 @@ func (e *era) descendsFrom(ancestor *era) bool {
 	return e.parent != nil && (e.parent == ancestor || e.parent.descendsFrom(ancestor))
 }
 
+// lastLeaseOf returns when the leases of an ancestor have ended, if most of its voters have left it for e. The node that was left
+// out may acknowledge until then without being a cluster. Otherwise it returns the zero time.
+func (e *era) lastLeaseOf(ancestor *era) time.Time {
+	switch {
+	case e.parent == ancestor && 2*len(e.voters) > len(ancestor.voters):
+		return e.born.Add(lease + headcountPause)
+	case e.parent == nil:
+		return time.Time{}
+	}
+	return e.parent.lastLeaseOf(ancestor)
+}
+
 // era returns an incarnation. Only the founding was not noted by a restore. The caller holds mu.
 func (h *chronicle) era(incarnation string) *era {
 	if h.founding == nil {
@@ -376,7 +388,8 @@ func (h *chronicle) checkChoice(r *restoration, kept *era) {
 		other := h.era(s.Incarnation)
 		ordered := clocksAgree || other.descendsFrom(kept) // the same holds for two restores of different nodes
 		continued := ordered && other.born.After(kept.born) && !other.first.IsZero()
-		ranBeside := other.last.After(kept.born) && len(h.surveysOf(r, other)) >= len(h.surveysOf(r, kept))
+		outlasted := other.last.After(kept.born) && other.last.After(kept.lastLeaseOf(other))
+		ranBeside := outlasted && len(h.surveysOf(r, other)) >= len(h.surveysOf(r, kept))
 		if other != kept && (continued || (ranBeside && clocksAgree)) {
 			h.c.history.violate(rightHistoryIsKept, anyPartition, "the restore has set aside the history of node %d, in which the cluster has continued", s.Node)
 		}
