@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
@@ -108,6 +109,13 @@ func (c nodeCopy) forksFrom(other nodeCopy) bool {
 	return k.forked()
 }
 
+// wouldUnseat reports whether the first election after the restore may prefer c to best. If the ISR has lost records, as a crash
+// takes them from a partition on a loglet, the most complete replica leads, whatever its history.
+func (c nodeCopy) wouldUnseat(best nodeCopy) bool {
+	own, chosen := election.Copy{LastEpoch: c.LastEpoch, End: c.End}, election.Copy{LastEpoch: best.LastEpoch, End: best.End}
+	return best.Shortened && election.Compare(own, chosen) > 0
+}
+
 // contest chooses among the copies of one partition.
 type contest struct {
 	copies  []nodeCopy          // see candidates
@@ -128,12 +136,12 @@ type verdict struct {
 	losers []loser
 }
 
-// loser is a copy with records that may have been acknowledged, and that the partition will not have.
+// loser is a copy with records that may have been acknowledged, and that the partition will not have. It may have deleted them.
 type loser struct {
 	nodeCopy
 	from int64 // the first of those records, or an earlier offset
-	// whole reports that the restore sets the directory aside, because neither a follower nor an election could tell its
-	// records from the leader's. Otherwise the replica sets them aside when it begins to follow.
+	// whole reports that the restore sets the directory aside, because a follower or an election could mistake its records for
+	// the partition's. Otherwise the replica sets them aside when it begins to follow.
 	whole bool
 }
 
@@ -225,7 +233,9 @@ func (t contest) decide() (verdict, error) {
 		case t.loses(c, best):
 			// A frozen partition that has nothing in common with a copy would take it in a repeated restore.
 			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || (t.frozen && k == unknown)
-			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole})
+			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best)})
+		case c.isEmptied() && c.wouldUnseat(best):
+			v.losers = append(v.losers, loser{nodeCopy: c, from: c.End, whole: true})
 		}
 	}
 	return v, nil

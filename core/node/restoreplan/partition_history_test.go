@@ -481,3 +481,22 @@ func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
 		}
 	}
 }
+
+// The majority has lost its last records in a crash, so the first election will choose the most complete replica.
+func TestAnotherHistoryCannotWinTheFirstElection(t *testing.T) {
+	present := imageOf(t, onPlugin()...)
+	for name, other := range map[string]nodeCopy{"it has a later epoch": logOf(3, 16, 0, 0, 2, 7), "it is empty at a later offset": emptiedAt(3, 16, 0)} {
+		for _, shortened := range []bool{false, true} {
+			first, second := logOf(1, 10, 0, 0, 1, 5), logOf(2, 10, 0, 0, 1, 5)
+			first.Shortened, second.Shortened = shortened, shortened
+			plan, err := NewPlan(Input{File: present, Surveys: surveysOf(t, []int32{1, 2, 3}, present, first, second, other)})
+			must.NoError(t, err)
+			if isr := plan.Image.Partition(ordersID, 0).ISR; !slices.Equal(isr, []int32{1, 2}) {
+				t.Errorf("%s: the ISR is %v, want nodes 1 and 2", name, isr)
+			}
+			if got := plan.Report(3).SetAside; (len(got) == 1) != shortened {
+				t.Errorf("%s: node 3 sets aside %v; want its copy among that: %t", name, got, shortened)
+			}
+		}
+	}
+}

@@ -165,7 +165,9 @@ func (p *Plan) isSplit() bool {
 
 func (p *Plan) noteLosers(name string, isr []int32, losers []loser) {
 	for _, l := range losers {
-		p.diverged = append(p.diverged, Divergence{Partition: name, Kept: list(isr), Node: l.node, From: l.from, End: l.End})
+		if !l.isEmptied() {
+			p.diverged = append(p.diverged, Divergence{Partition: name, Kept: list(isr), Node: l.node, From: l.from, End: l.End})
+		}
 	}
 }
 

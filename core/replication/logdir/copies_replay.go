@@ -60,7 +60,12 @@ func Histories(cfg Config, logger *slog.Logger, images ...*metadata.Image) ([]Co
 			return nil, fmt.Errorf("read the leader epochs of %s: %w", c.Dir, err)
 		}
 	}
-	extendByCommitLog(cfg.FS, InUse(copies), cfg.Commit, logger)
+	inUse := InUse(copies)
+	extendByCommitLog(cfg.FS, inUse, cfg.Commit, logger)
+	for id, c := range inUse {
+		last := state.logs[id]
+		c.Shortened = last.risk >= election.Truncated || c.End < max(last.end, c.Committed)
+	}
 	return copies, nil
 }
 
