@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 )
 
@@ -52,7 +52,7 @@ type Options struct {
 	// node that is not running then appears to hang up instead of refusing the connection.
 	Proxies bool
 	// Distance delays all traffic between the initial nodes, but not that of clients. It implies Proxies.
-	Distance distance.Layout
+	Distance netdelay.Layout
 	// Gated starts every node behind a gate for its syncs, for Node.HangDisk.
 	Gated bool
 	// Env is added to the environment of every node.

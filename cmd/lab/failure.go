@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
 // Failure is one way to take a node down and bring it back.
@@ -36,7 +36,7 @@ func (n *Node) setDistantLinks(how Traffic) (err error) {
 	if n.cluster.Distance.IsZero() {
 		return nil
 	}
-	err = n.cluster.Cut(links.Unknown, n.ID, how) // the advertised addresses, which all peers share
+	err = n.cluster.Cut(faultproxy.Unknown, n.ID, how) // the advertised addresses, which all peers share
 	for _, other := range n.Others() {
 		err = errors.Join(err, n.cluster.Cut(other.ID, n.ID, how))
 	}

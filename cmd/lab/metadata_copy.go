@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/quorate/quorate/core/node/metacopy"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 )
 
 // AwaitCopy waits until a running member's copy of the metadata has everything that the node has applied by now.
@@ -15,7 +15,7 @@ func (n *Node) AwaitCopy(ctx context.Context) error {
 	}
 	applied := status.Replica.AppliedIndex
 	return Await(ctx, fmt.Sprintf("node %d to copy the metadata up to entry %d", n.ID, applied), func(context.Context) (bool, string) {
-		kept, err := metacopy.Read(n.DataDir())
+		kept, err := localsnapshot.Read(n.DataDir())
 		if err != nil {
 			return false, err.Error()
 		}

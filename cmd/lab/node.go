@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -62,7 +62,7 @@ func (n *Node) startHere() error {
 }
 
 // start starts the node's process, behind the gate unless that is nil.
-func (n *Node) start(gate *syncgate.Gate) error {
+func (n *Node) start(gate *fsyncpause.Gate) error {
 	if n.Running() {
 		return fmt.Errorf("node %d is already running", n.ID)
 	}

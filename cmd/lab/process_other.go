@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// dieWithParent has no effect. Commands rely on package scratch to end their nodes.
+// dieWithParent has no effect. Commands rely on package tempdir to end their nodes.
 func dieWithParent() *syscall.SysProcAttr { return nil }
 
 // PluginPIDs returns the process ids of the node's consensus plugins.

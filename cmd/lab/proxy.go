@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
 // Traffic is what happens to the bytes on a link.
@@ -40,9 +40,9 @@ func clusterPort(node int) uint64 { return 1<<32 | uint64(node) }
 
 // network holds the proxies between all nodes.
 type network struct {
-	proxies *links.Network
+	proxies *faultproxy.Network
 	routes  map[link]route // constant once the nodes run
-	line    *distance.Line // nil without Options.Distance
+	line    *netdelay.Line // nil without Options.Distance
 
 	mu   sync.Mutex
 	pids map[uint64]int // of the running nodes
@@ -50,7 +50,7 @@ type network struct {
 
 func newNetwork() *network {
 	w := &network{routes: map[link]route{}, pids: map[uint64]int{}}
-	w.proxies = links.New(func() map[uint64]int {
+	w.proxies = faultproxy.New(func() map[uint64]int {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return maps.Clone(w.pids)
@@ -93,12 +93,12 @@ func (c *Cluster) connect() error {
 
 // delay applies Options.Distance to the brokers' and the backends' links.
 func (c *Cluster) delay() (err error) {
-	var all []distance.Link
+	var all []netdelay.Link
 	for l := range c.network.routes {
 		from, rtt := uint64(l.from), c.Distance.Between(l.from, l.to)
-		all = append(all, distance.Link{A: from, B: uint64(l.to), RTT: rtt}, distance.Link{A: from, B: clusterPort(l.to), RTT: rtt})
+		all = append(all, netdelay.Link{A: from, B: uint64(l.to), RTT: rtt}, netdelay.Link{A: from, B: clusterPort(l.to), RTT: rtt})
 	}
-	c.network.line, err = distance.Start(c.network.proxies, all...)
+	c.network.line, err = netdelay.Start(c.network.proxies, all...)
 	return err
 }
 
@@ -151,8 +151,8 @@ func (c *Cluster) BlockBackends(id int) {
 }
 
 func (w *network) freeze(a, b uint64) {
-	w.proxies.Set(a, b, links.Traffic{Frozen: true})
-	w.proxies.Set(b, a, links.Traffic{Frozen: true})
+	w.proxies.Set(a, b, faultproxy.Traffic{Frozen: true})
+	w.proxies.Set(b, a, faultproxy.Traffic{Frozen: true})
 }
 
 // Isolate cuts a node off from all others, in both directions.
@@ -184,7 +184,7 @@ func (c *Cluster) Heal() error {
 // SlowLinks delays what a node's broker sends to the other brokers by d for every 32 KiB, until Heal.
 func (c *Cluster) SlowLinks(id int, d time.Duration) {
 	for _, other := range c.Node(id).Others() {
-		c.network.proxies.Set(uint64(id), clusterPort(other.ID), links.Traffic{Delay: d})
-		c.network.proxies.Set(clusterPort(id), uint64(other.ID), links.Traffic{Delay: d})
+		c.network.proxies.Set(uint64(id), clusterPort(other.ID), faultproxy.Traffic{Delay: d})
+		c.network.proxies.Set(clusterPort(id), uint64(other.ID), faultproxy.Traffic{Delay: d})
 	}
 }

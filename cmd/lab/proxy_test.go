@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -152,10 +152,10 @@ func TestProxy(t *testing.T) {
 
 func TestDistanceOutlastsFaults(t *testing.T) {
 	const rtt = 20 * time.Millisecond
-	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 3, Distance: distance.Layout{Far: rtt}})
+	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 3, Distance: netdelay.Layout{Far: rtt}})
 	must.NoError(t, err)
 	t.Cleanup(func() { must.NoError(t, c.Close()) })
-	far, r := c.Node(distance.FarNode), c.network.routes[link{1, distance.FarNode}]
+	far, r := c.Node(netdelay.FarNode), c.network.routes[link{1, netdelay.FarNode}]
 	echo(t, far.Broker)
 	echo(t, far.Raft)
 	c.network.attach(1, os.Getpid())

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient/replication"
 )
 
 // answerTime is how long one attempt waits for a node that may be paused or cut off.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
 // Section is a named backend in a config file: consensus/backends/NAME.
@@ -144,7 +144,7 @@ func (n *Node) newEndpoint(offsets ...int) (endpoint, error) {
 	}
 	// After a switch, all nodes dial a backend at its advertised address, so only the process identifies the link.
 	for _, offset := range append([]int{0}, offsets...) {
-		if err := c.network.proxies.Listen(links.Unknown, uint64(n.ID), loopback(proxy[0]+offset), loopback(listen[0]+offset)); err != nil {
+		if err := c.network.proxies.Listen(faultproxy.Unknown, uint64(n.ID), loopback(proxy[0]+offset), loopback(listen[0]+offset)); err != nil {
 			return endpoint{}, err
 		}
 	}

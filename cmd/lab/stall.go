@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 )
 
 // Freeze stops the broker and all its plugins with SIGSTOP, as if their machine hung. The returned function resumes
@@ -36,19 +36,19 @@ func (n *Node) Freeze() (thaw func() error, err error) {
 
 // StartBehind starts the node with the syncs of its broker and plugins behind a new gate. The node runs even if the
 // system does not allow that; Gate.Ready then says why. Close the gate only after the node has ended.
-func (n *Node) StartBehind(gate *syncgate.Gate) error { return n.start(gate) }
+func (n *Node) StartBehind(gate *fsyncpause.Gate) error { return n.start(gate) }
 
 // gatedDisk is the gate of a node's current process, in a cluster with Options.Gated. Only the process that started
 // the node has it, so a node that runs elsewhere has nothing that could be told to hang.
 type gatedDisk struct {
-	gate *syncgate.Gate
+	gate *fsyncpause.Gate
 	err  error // why there is no gate
 }
 
 // renew returns a gate for the next process, or nil if this system has none.
-func (d *gatedDisk) renew() *syncgate.Gate {
+func (d *gatedDisk) renew() *fsyncpause.Gate {
 	d.close()
-	d.gate, d.err = syncgate.New()
+	d.gate, d.err = fsyncpause.New()
 	return d.gate
 }
 
@@ -70,7 +70,7 @@ func (n *Node) CanHangDisk() error {
 	if err != nil {
 		return fmt.Errorf("this system does not allow holding syncs back: %w", err)
 	}
-	if how := syncgate.Bypass(n.PID()); how != "" {
+	if how := fsyncpause.Bypass(n.PID()); how != "" {
 		return fmt.Errorf("the node's syncs cannot be held back, because it uses %s", how)
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/view/schemas"
-	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/core/adminclient/schemas"
+	"github.com/quorate/quorate/core/adminclient/schemas/schemastest"
 )
 
 func TestConsumeJudgesAnUnquotedPhraseByAllRecords(t *testing.T) {

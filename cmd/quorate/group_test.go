@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 func TestGroupReset(t *testing.T) {
@@ -75,7 +75,7 @@ func TestGroupListAsksForAllGroupsAtOnce(t *testing.T) {
 	groups, err := kadm.NewClient(counted).ListGroups(s.ctx)
 	s.must(err)
 	requests.Store(0)
-	list, err := view.SummarizeGroups(s.ctx, counted, groups)
+	list, err := adminclient.SummarizeGroups(s.ctx, counted, groups)
 	lags := map[string]int64{}
 	for _, g := range list {
 		if g.Lag != nil {
@@ -96,7 +96,7 @@ func TestNamesAreEscaped(t *testing.T) {
 	s.transaction(oddName, "t", "x")
 	member := s.client(kgo.ConsumerGroup(oddName), kgo.ClientID(oddName), kgo.ConsumeTopics("t"))
 	s.must(member.PollFetches(s.ctx).Err())
-	var listed []view.GroupSummary
+	var listed []adminclient.GroupSummary
 	if err := json.Unmarshal([]byte(s.ok("", "group list -o json")), &listed); err != nil || len(listed) != 1 || listed[0].Group != oddName {
 		t.Errorf("got %v, %v, want the exact name", listed, err)
 	}

@@ -12,7 +12,7 @@
 //	adminclient  the connection to admin listeners
 //	catalog      what a consensus plugin says about itself
 //
-// core/node/offline has the logic of export, recovery and restore, and core/view computes what the commands
+// core/node/offline has the logic of export, recovery and restore, and core/adminclient computes what the commands
 // show of a cluster.
 package main
 
@@ -22,8 +22,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/cmd/internal/tempdir"
 	"github.com/quorate/quorate/cmd/quorate/acl"
 	"github.com/quorate/quorate/cmd/quorate/aside"
 	"github.com/quorate/quorate/cmd/quorate/backup"
@@ -45,17 +45,17 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/topic"
 	"github.com/quorate/quorate/cmd/quorate/txn"
 	"github.com/quorate/quorate/cmd/quorate/user"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func main() {
 	server.ServeIfPlugin(os.Args[1:])
-	if len(os.Args) == 3 && os.Args[1] == scratch.Command {
-		os.Exit(cli.ExitCode(scratch.Sweep(os.Args[2], os.Stdin), os.Stderr))
+	if len(os.Args) == 3 && os.Args[1] == tempdir.Command {
+		os.Exit(cli.ExitCode(tempdir.Sweep(os.Args[2], os.Stdin), os.Stderr))
 	}
-	if len(os.Args) > 1 && os.Args[1] == syncgate.Command {
-		os.Exit(cli.ExitCode(syncgate.Exec(os.Args[2:]), os.Stderr))
+	if len(os.Args) > 1 && os.Args[1] == fsyncpause.Command {
+		os.Exit(cli.ExitCode(fsyncpause.Exec(os.Args[2:]), os.Stderr))
 	}
 	cli.Run(rootFor(os.Args[1:]))
 }

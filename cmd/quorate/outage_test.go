@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/test/quoratetest"
 )
 
@@ -50,7 +50,7 @@ func TestProducersShowTheBrokersReason(t *testing.T) {
 	s.must(err)
 	defer client.Close()
 	early := &kgo.Record{Topic: "keyed", Key: []byte("k"), Timestamp: time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)}
-	got := failure.Reason(refusals.WithReason(client.ProduceSync(s.ctx, early).FirstErr()))
+	got := clienterror.Reason(refusals.WithReason(client.ProduceSync(s.ctx, early).FirstErr()))
 	if !strings.Contains(got, "(2200-01-01T00:00:00Z) is after ") || !strings.Contains(got, "check the clocks") {
 		t.Errorf("got %q", got)
 	}

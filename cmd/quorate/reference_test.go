@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/node/configs"
@@ -76,7 +76,7 @@ func TestReferenceOfConnectionFlags(t *testing.T) {
 func connectionFlags() *pflag.FlagSet {
 	var toKafka, toAdmin cobra.Command
 	new(kafka.Connection).Register(&toKafka)
-	new(adminclient.Nodes).Register(&toAdmin)
+	new(adminhttp.Nodes).Register(&toAdmin)
 	flags := toKafka.PersistentFlags()
 	flags.AddFlagSet(toAdmin.PersistentFlags())
 	return flags

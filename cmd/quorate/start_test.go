@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/broker"
@@ -87,7 +87,7 @@ type option struct{ name, value string }
 // optionsOf returns a backend's own settings with the ends of their ranges.
 func optionsOf(t *testing.T, backend string) (all []option) {
 	t.Helper()
-	settings, err := catalog.SettingsOf(server.Backends[backend]().Describe().ConfigSchema)
+	settings, err := plugincatalog.SettingsOf(server.Backends[backend]().Describe().ConfigSchema)
 	if err != nil {
 		t.Fatal(err)
 	}

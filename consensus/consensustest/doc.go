@@ -1,6 +1,6 @@
 // Package consensustest provides two tools for testing consensus code.
 //
-// [Run] is the conformance kit of package kit: it drives real backends, in this process, over real sockets and
+// [Run] is the conformance kit (package conformance): it drives real backends, in this process, over real sockets and
 // directories, and reports violations by the rule names in package consensus. The author of a Go backend calls it from
 // a test:
 //

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 )
 
 // Config specifies what Run tests.
@@ -26,9 +26,9 @@ type Config struct {
 	// Kill stops a backend as abruptly as is possible in process, and releases its port. If it is nil, Stop is called
 	// with a cancelled context.
 	Kill func(consensus.Backend)
-	// Only, if not empty, runs only the cases that match it; see kit.Options.Only.
+	// Only, if not empty, runs only the cases that match it; see conformance.Options.Only.
 	Only string
-	// Level is the conformance level, 1 to 4; see package kit. It defaults to 2.
+	// Level is the conformance level, 1 to 4; see package conformance. It defaults to 2.
 	Level int
 	// Full asks for the long form of every case. The short form is for unit tests.
 	Full bool
@@ -41,9 +41,9 @@ type Config struct {
 // Run tests the backend that cfg.New returns, in this process, over real sockets on 127.0.0.1 and real directories.
 // Every case is a subtest. One that could not be set up is skipped, and the report in the test's log then says NOT JUDGED.
 func Run(t *testing.T, cfg Config) {
-	front := kit.InProcess{New: cfg.New, KillBackend: cfg.Kill}
+	front := conformance.InProcess{New: cfg.New, KillBackend: cfg.Kill}
 	d := cfg.New().Describe()
-	o := kit.Options{
+	o := conformance.Options{
 		Level: cfg.Level, Quick: !cfg.Full, Seed: cfg.Seed, Only: cfg.Only, Nodes: cfg.Nodes, Backend: cfg.Options,
 		Timing: cfg.Timing, PeerTLS: cfg.PeerTLS, Dir: t.TempDir(),
 	}
@@ -51,7 +51,7 @@ func Run(t *testing.T, cfg Config) {
 		o.Level = 2
 	}
 	if cfg.Topics {
-		o.Topics = kit.TopicsRequired
+		o.Topics = conformance.TopicsRequired
 		if err := d.CheckTopics(); err != nil {
 			t.Error(err)
 		}
@@ -59,13 +59,13 @@ func Run(t *testing.T, cfg Config) {
 			t.Errorf("Config.Topics needs Level 2 or higher, but it is %d", o.Level)
 		}
 	}
-	report := kit.NewReport(front, o, d)
+	report := conformance.NewReport(front, o, d)
 	if cfg.Name != "" {
 		report.Backend = cfg.Name
 	}
-	for _, c := range kit.SelectedFor(o, d) {
+	for _, c := range conformance.SelectedFor(o, d) {
 		t.Run(c.String(), func(t *testing.T) {
-			r := kit.RunCase(t.Context(), front, o, c, d)
+			r := conformance.RunCase(t.Context(), front, o, c, d)
 			report.Add(r)
 			if r.Skipped != "" {
 				t.Skip(r.Skipped)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/consensus/internal/child"
-	"github.com/quorate/quorate/consensus/internal/program"
+	"github.com/quorate/quorate/consensus/internal/execfailure"
 )
 
 // build is a plugin's file whose checksum has been verified. The zero value is a plugin without a checksum.
@@ -76,7 +76,7 @@ func (b *build) verify(s Spec) error {
 // from which the process gets its usual name. A script cannot be pinned, because it expects its own path in $0.
 // Whatever is not pinned relies on unchanged.
 func (b *build) pin(c *child.Command, dir string) {
-	if b.file == nil || runtime.GOOS != "linux" || !program.IsELF(b.file) {
+	if b.file == nil || runtime.GOOS != "linux" || !execfailure.IsELF(b.file) {
 		return
 	}
 	link := filepath.Join(dir, filepath.Base(c.Path))

@@ -26,7 +26,7 @@ type Spec struct {
 	// Args are an external backend's arguments.
 	Args []string
 	// Lines means that Path speaks lines of JSON instead of gRPC. The current executable is then run as its bridge, with
-	// [BridgeArgs], and must call Serve of package lines.
+	// [BridgeArgs], and must call Serve of package jsonlines.
 	Lines bool
 	// Label names an external backend in the log, where several may run. Empty means Name.
 	Label string

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/internal/child"
-	"github.com/quorate/quorate/consensus/internal/program"
+	"github.com/quorate/quorate/consensus/internal/execfailure"
 )
 
 // StartError explains why a plugin did not get through its handshake. An [ExitError] wraps it.
@@ -56,7 +56,7 @@ func (s Spec) notStarted(err error) error {
 	case refusal.Errno == syscall.E2BIG, refusal.Errno == syscall.EINVAL:
 		return s.incurable("correct args and env in "+s.Key, "cannot be given its arguments and variables (%v)", err)
 	}
-	if f := program.Refused(s.Path); f != nil {
+	if f := execfailure.Refused(s.Path); f != nil {
 		return s.incurable(f.Remedy, "%s", f.Problem)
 	}
 	return s.incurable("check whether a policy such as SELinux or AppArmor forbids it", "is refused by the system (%v)", err)
@@ -77,7 +77,7 @@ const (
 
 // endedEarly explains why the process has exited by itself before the host could connect.
 func (p *process) endedEarly(s Spec) *attemptError {
-	if f := program.Damaged(s.Path); f != nil {
+	if f := execfailure.Damaged(s.Path); f != nil {
 		return s.incurable(f.Remedy, "%s", f.Problem)
 	}
 	problem := fmt.Sprintf("ended during its start (%s)%s", p.Ending(), p.printedInstead())

@@ -15,38 +15,38 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/auth"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/controller"
-	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/cluster/corruptioncheck"
+	"github.com/quorate/quorate/core/cluster/discovery"
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/cluster/locator"
-	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/cluster/observer"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/kafka/api"
-	"github.com/quorate/quorate/core/kafka/door"
+	"github.com/quorate/quorate/core/kafka/earlylistener"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/kafka/telemetry"
 	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
-	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/exporter"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/status"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // clusterListener is the name of the listener for brokers.
@@ -63,11 +63,11 @@ const envelopeBytes = 64 << 10
 type MetadataLog struct {
 	consensus.Client
 	// Chain is the log behind Client. The caller runs it. Without one, the backend cannot be switched.
-	Chain *chain.Log
+	Chain *metalog.Log
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
 	// Identity has admitted the data directory, and holds the cluster listener. Tests may leave it nil.
-	Identity *identity.Keeper
+	Identity *bootstrap.Keeper
 	// Incarnation names the cluster's founding, or its last recovery or restore. Joining nodes are told it.
 	Incarnation string
 	// Observer is set if the node has no replica. Client must then be a chain without a backend.
@@ -93,10 +93,10 @@ type Broker struct {
 	policies   *metadata.Policies
 	logins     *auth.Authenticator
 	pool       *interbroker.Pool
-	witness    *majority.Witness
-	guarded    majority.Log // the metadata log, beneath an observer's client
-	vitals     *vitals.Monitor
-	store      *bucket.Monitor
+	witness    *checkquorum.Witness
+	guarded    checkquorum.Log // the metadata log, beneath an observer's client
+	vitals     *grayfailure.Monitor
+	store      *objectstore.Monitor
 	replicas   *replica.Manager
 	loglets    *loglet.Set // nil without MetadataLog.Topics
 	mirrors    *mirror.Service
@@ -114,14 +114,14 @@ type Broker struct {
 	cluster    *server.Server // serves other brokers; nil for a single node
 
 	calls     interbroker.Calls
-	delegates *delegate.Dialer
-	locator   *locator.Locator // nil without a chain or a cluster listener
+	delegates *impersonation.Dialer
+	locator   *discovery.Locator // nil without a chain or a cluster listener
 	steward   *membership.Steward
 	observer  *observer.Client      // nil unless the broker started as an observer
 	candidate *membership.Candidate // likewise
 
-	divergence    *divergence.Watch
-	history       *history.History
+	divergence    *corruptioncheck.Watch
+	history       *timeseries.History
 	commits       *status.Commits
 	status        *status.Node
 	consensusPage page.Source
@@ -188,7 +188,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
 	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
 	interbroker.Handle(b.calls, election.HandoverCall, b.replicas.PrepareHandovers)
-	interbroker.Handle(b.calls, majority.ConfirmCall, b.witness.Confirm)
+	interbroker.Handle(b.calls, checkquorum.ConfirmCall, b.witness.Confirm)
 	b.buildLoglets()
 	b.buildDivergence()
 	b.buildRepairs()
@@ -279,7 +279,7 @@ func (b *Broker) buildServers() (err error) {
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		handler := server.Handler(b.apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, door.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
+			own.Listen, handler = keeper.Listen, earlylistener.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err
@@ -438,7 +438,7 @@ func (b *Broker) stable(context.Context) error {
 	case h.CrashLoop:
 		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s; %s", h.LastExit, humanize.LeaveAdvice)
 	case h.StoreProblem != "":
-		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, causes.StoreAdvice(h.StoreProblemKind))
+		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, diagnosis.StoreAdvice(h.StoreProblemKind))
 	}
 	return nil
 }

@@ -3,13 +3,13 @@ package broker
 import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
-	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/cluster/corruptioncheck"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
-func (c Config) findingsFile() divergence.File {
-	return divergence.File{FS: c.fileSystem(), DataDir: c.DataDir}
+func (c Config) findingsFile() corruptioncheck.File {
+	return corruptioncheck.File{FS: c.fileSystem(), DataDir: c.DataDir}
 }
 
 func (c Config) fileSystem() disk.FS {
@@ -34,7 +34,7 @@ func (c Config) loader() metadata.LoaderConfig {
 
 // buildDivergence lets the broker compare its logs with its peers'.
 func (b *Broker) buildDivergence() {
-	cfg := divergence.Config{
+	cfg := corruptioncheck.Config{
 		BrokerID: b.cfg.BrokerID, Findings: b.cfg.Replica.Findings, File: b.cfg.findingsFile(),
 		Metadata: b.images, Members: b.roster.Members, Peers: b.pool,
 		Backend: func() string { return b.consensus.Describe().Backend },
@@ -47,5 +47,5 @@ func (b *Broker) buildDivergence() {
 	if b.consensus.Chain != nil {
 		cfg.Halt = b.consensus.Chain.Halt
 	}
-	b.divergence = divergence.New(cfg, b.calls, b.log, b.registry)
+	b.divergence = corruptioncheck.New(cfg, b.calls, b.log, b.registry)
 }

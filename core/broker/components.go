@@ -2,8 +2,8 @@ package broker
 
 import (
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
@@ -14,7 +14,7 @@ func (b *Broker) Image() *metadata.Image { return b.images.Current() }
 func (b *Broker) Replicas() *replica.Manager { return b.replicas }
 
 // Delegates returns the source of Kafka clients that act for a person whom the caller has authenticated.
-func (b *Broker) Delegates() *delegate.Dialer { return b.delegates }
+func (b *Broker) Delegates() *impersonation.Dialer { return b.delegates }
 
 // History returns the rates and the lag of the whole cluster.
-func (b *Broker) History() *history.History { return b.history }
+func (b *Broker) History() *timeseries.History { return b.history }

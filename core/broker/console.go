@@ -4,15 +4,15 @@ import (
 	"context"
 	"net"
 
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/schemas"
+	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // Console configures the web console.
@@ -58,7 +58,7 @@ func (b *Broker) consoleSources() console.Sources {
 
 // buildDelegates lets the node act for the people who use its console.
 func (b *Broker) buildDelegates() {
-	b.delegates = delegate.New(delegate.Config{
+	b.delegates = impersonation.New(impersonation.Config{
 		BrokerID: b.cfg.BrokerID, Image: b.images.Current, Peers: b.pool, Calls: b.calls,
 		Adopt: func(ctx context.Context, socket net.Conn, p server.Person) error {
 			return b.clients.Adopt(ctx, socket, p)
@@ -68,14 +68,14 @@ func (b *Broker) buildDelegates() {
 
 // buildHistory lets the node report rates and lag for the whole cluster.
 func (b *Broker) buildHistory() {
-	b.history = history.New(history.Config{
+	b.history = timeseries.New(timeseries.Config{
 		Dialer: b.delegates, Image: b.images.Current, Replicas: b.replicas, Groups: b.groups, MayDescribe: b.mayDescribe, Clock: b.cfg.clock,
 	})
 }
 
 // mayDescribe applies the ACLs. It allows nothing to a caller without a principal, even if ACLs are off, nor on a node
 // that has not caught up with them.
-func (b *Broker) mayDescribe(who delegate.Identity, r acl.Resource) bool {
+func (b *Broker) mayDescribe(who impersonation.Identity, r acl.Resource) bool {
 	policy := b.policy()
 	if who.Principal == "" || policy.Enabled && !b.caughtUp.Load() {
 		return false

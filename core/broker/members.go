@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
+	"github.com/quorate/quorate/core/cluster/discovery"
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/cluster/locator"
-	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
@@ -29,8 +29,8 @@ type Observer struct {
 
 // requireMajority keeps this broker from leading the metadata log on a store by itself.
 func (b *Broker) requireMajority() {
-	cfg := majority.Config{ReplicaID: b.consensus.ReplicaID, Lease: b.cfg.Controller.SessionTimeout, Peers: b.pool}
-	b.witness = majority.NewWitness(cfg, b.log)
+	cfg := checkquorum.Config{ReplicaID: b.consensus.ReplicaID, Lease: b.cfg.Controller.SessionTimeout, Peers: b.pool}
+	b.witness = checkquorum.NewWitness(cfg, b.log)
 	b.guarded = b.witness.Guard(consensus.Metadata, b.voters).Wrap(b.consensus.Client)
 	b.consensus.Client = b.guarded
 }
@@ -156,7 +156,7 @@ func (b *Broker) buildLocator() {
 	if keeper := b.consensus.Identity; keeper != nil {
 		known = keeper.Peers
 	}
-	b.locator = locator.New(locator.Config{
+	b.locator = discovery.New(discovery.Config{
 		Cluster: func() string {
 			g, _ := b.localLog().Generation()
 			return consensus.ClusterIncarnation(b.cfg.ClusterID, g.Incarnation)

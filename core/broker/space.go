@@ -1,17 +1,17 @@
 package broker
 
 import (
-	"github.com/quorate/quorate/core/cluster/vitals"
-	"github.com/quorate/quorate/core/storage/space"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
+	"github.com/quorate/quorate/core/storage/diskquota"
 )
 
-// diskSpace implements vitals.Node.Space.
-func (b *Broker) diskSpace() vitals.Space {
+// diskSpace implements grayfailure.Node.Space.
+func (b *Broker) diskSpace() grayfailure.Space {
 	switch r := b.replicas.Space(); {
-	case r.Level >= space.Full:
-		return vitals.SpaceFull
-	case r.Level == space.Low && r.Free < r.Resume:
-		return vitals.SpaceTight
+	case r.Level >= diskquota.Full:
+		return grayfailure.SpaceFull
+	case r.Level == diskquota.Low && r.Free < r.Resume:
+		return grayfailure.SpaceTight
 	}
 	return ""
 }

@@ -7,14 +7,14 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // buildVitals creates the monitor. Call it before any other component subscribes to the images.
 func (b *Broker) buildVitals() {
-	node := vitals.Node{
+	node := grayfailure.Node{
 		Address: b.clusterAddress, Image: b.images.Current, Controller: b.roster.Leader,
 		Voters: func() (ids []int32) {
 			for _, m := range b.voters() {
@@ -28,7 +28,7 @@ func (b *Broker) buildVitals() {
 			_, stopped := b.images.Stopped()
 			return stopped
 		},
-		Leaders: func() vitals.Leaders { return b.replicas },
+		Leaders: func() grayfailure.Leaders { return b.replicas },
 		Probe:   b.probeDisk,
 		Space:   b.diskSpace,
 		Work: func() uint64 {
@@ -39,7 +39,7 @@ func (b *Broker) buildVitals() {
 	if b.cfg.ClusterBind != "" {
 		node.Peers = b.pool
 	}
-	b.vitals = vitals.New(b.cfg.Vitals, node, b.log)
+	b.vitals = grayfailure.New(b.cfg.Vitals, node, b.log)
 	b.images.OnImage("vitals", b.vitals.BeforeImage)
 	b.registry.MustRegister(b.vitals)
 }
@@ -52,15 +52,15 @@ func (b *Broker) probeDisk() error {
 // watchJobs shows the components' progress to the monitor. Call it after all have subscribed to the images.
 func (b *Broker) watchJobs() {
 	b.images.OnImage("vitals", b.vitals.AfterImage)
-	interbroker.Handle(b.calls, vitals.ExchangeCall, b.vitals.Answer)
-	b.vitals.Watch(vitals.JobCommitLog, func() time.Duration {
+	interbroker.Handle(b.calls, grayfailure.ExchangeCall, b.vitals.Answer)
+	b.vitals.Watch(grayfailure.JobCommitLog, func() time.Duration {
 		_, oldest := b.replicas.CommitProgress()
 		return oldest
 	})
-	b.vitals.Watch(vitals.JobConsensus, func() time.Duration { return b.consensus.Health().SyncAge })
-	b.vitals.Watch(vitals.JobController, b.controller.OldestStep)
-	b.vitals.Watch(vitals.JobGroups, b.groups.OldestStep)
-	b.vitals.Watch(vitals.JobTransactions, b.txns.OldestStep)
+	b.vitals.Watch(grayfailure.JobConsensus, func() time.Duration { return b.consensus.Health().SyncAge })
+	b.vitals.Watch(grayfailure.JobController, b.controller.OldestStep)
+	b.vitals.Watch(grayfailure.JobGroups, b.groups.OldestStep)
+	b.vitals.Watch(grayfailure.JobTransactions, b.txns.OldestStep)
 }
 
 // oversight lets the controller act on the monitor's verdicts.

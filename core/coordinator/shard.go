@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 )
 
 // Shard is one partition of an internal topic and the machine on it. Submit and
@@ -23,7 +23,7 @@ type Shard[M Machine] struct {
 	wanted  atomic.Pointer[leadership]
 	tenure  atomic.Pointer[chan struct{}] // closed when this broker stops leading, and nil from then on
 	wake    chan struct{}                 // wanted has changed
-	step    vitals.Step                   // lasts from each wake-up of Run to its next wait
+	step    grayfailure.Step              // lasts from each wake-up of Run to its next wait
 
 	stopping sync.RWMutex // held while sending to the mailbox
 	stopped  bool         // the mailbox accepts no more events

@@ -9,14 +9,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // adminServer returns the admin server, not yet bound, and adds its certificate files to
 // certs.
-func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
+func adminServer(cfg configs.Config, opts Options, certs *certreload.Watcher, log *slog.Logger) (*admin.Server, error) {
 	c := admin.DefaultConfig()
 	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
 	c.Authorize, c.Anonymous, c.Hosts = cfg.AdminObeysACLs(), cfg.AdmitsAnonymous(), cfg.Admin.AllowedHosts

@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/api"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // brokerConfig returns the broker's complete, validated configuration, and adds its
 // certificate files to certs.
-func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (broker.Config, error) {
+func brokerConfig(cfg configs.Config, opts Options, certs *certreload.Watcher, log *slog.Logger) (broker.Config, error) {
 	c := broker.DefaultConfig()
 	c.BrokerID, c.ClusterID = cfg.Node.ID, cfg.Cluster.ID
 	c.Rack, c.DataDir = cfg.Node.Rack, cfg.Node.DataDir
@@ -75,7 +75,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	return c, c.Validate()
 }
 
-func clientListener(l configs.Listener, certs *certificates.Watcher) (broker.Listener, error) {
+func clientListener(l configs.Listener, certs *certreload.Watcher) (broker.Listener, error) {
 	out := broker.Listener{Name: l.Name, Bind: l.Bind, SASL: l.SASL}
 	host, port, err := net.SplitHostPort(l.Advertise)
 	if err != nil {
@@ -92,7 +92,7 @@ func clientListener(l configs.Listener, certs *certificates.Watcher) (broker.Lis
 	return out, err
 }
 
-func joinCluster(c *broker.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
+func joinCluster(c *broker.Config, cluster configs.Cluster, certs *certreload.Watcher) error {
 	c.ClusterBind, c.ClusterAdvertise, c.Peers = cluster.Bind, cluster.Advertise, cluster.Peers
 	return clusterTLS(c, cluster, certs)
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -43,7 +43,7 @@ func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
 			problems = append(problems, consensus.Diagnostic{Path: key, Message: err.Error()})
 		}
 	}
-	unwatched := certificates.NewWatcher(certificates.Interval, slog.New(slog.DiscardHandler))
+	unwatched := certreload.NewWatcher(certreload.Interval, slog.New(slog.DiscardHandler))
 	listener := func(key string, c configs.ListenerTLS) {
 		if c.Enabled() {
 			_, err := listenerTLS(key, c, unwatched)
@@ -55,14 +55,14 @@ func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
 	}
 	listener("admin/tls", cfg.Admin.TLS)
 	peer := func(key string, c configs.PeerTLS) {
-		identity, err := certificates.ReadPeer(c)
+		identity, err := certreload.ReadPeer(c)
 		if err == nil && identity != nil {
 			_, err = peertls.Server(identity)
 		}
 		check(key, err)
 	}
 	peer("cluster/tls", cfg.Cluster.TLS)
-	if own := cfg.Consensus.Peer.TLS; certificates.PeerFiles(own) != certificates.PeerFiles(cfg.Cluster.TLS) {
+	if own := cfg.Consensus.Peer.TLS; certreload.PeerFiles(own) != certreload.PeerFiles(cfg.Cluster.TLS) {
 		peer("consensus/peer/tls", own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Consensus.Backends)) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -39,7 +39,7 @@ func (n *Node) takePart(ctx context.Context, p *participant) error {
 	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, p.dir.LogDirInUse, p.dir.CanSetAsideLogs
 	self.ReplicaAddresses = p.backends.ReplicaAddresses()
 	n.broker.Admin.Starting("looking for this node in the cluster")
-	keeper, err := identity.Enter(ctx, self, place, local, n.log)
+	keeper, err := bootstrap.Enter(ctx, self, place, local, n.log)
 	if err != nil {
 		return startup.Misconfigured(err)
 	}
@@ -48,12 +48,12 @@ func (n *Node) takePart(ctx context.Context, p *participant) error {
 	log, replica, err := n.launch(ctx, p, keeper, place.members)
 	cause := err
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
-		cause = fmt.Errorf("%w: %w", identity.ErrLogUnreadable, err)
+		cause = fmt.Errorf("%w: %w", bootstrap.ErrLogUnreadable, err)
 	}
 	if err == nil {
 		err = n.serve(ctx, p, keeper, log, replica)
 		if errors.Is(err, consensus.ErrAheadOfLog) && log.Describe().OnStore() { // a plugin that restarted has found it
-			err = identity.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
+			err = bootstrap.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
 		}
 		cause = err
 	}
@@ -78,7 +78,7 @@ func explainRemoval(removed error, dir *datadir.Dir) error {
 
 // launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
 // admitted to. The caller must run the log that it returns.
-func (n *Node) launch(ctx context.Context, p *participant, keeper *identity.Keeper, members []consensus.Member) (*chain.Log, datadir.Replica, error) {
+func (n *Node) launch(ctx context.Context, p *participant, keeper *bootstrap.Keeper, members []consensus.Member) (*metalog.Log, datadir.Replica, error) {
 	replica, err := datadir.ReplicaOf(p.dir.Path, Identity(n.cfg))
 	if err != nil {
 		return nil, replica, startup.Misconfigured(err)
@@ -92,7 +92,7 @@ func (n *Node) launch(ctx context.Context, p *participant, keeper *identity.Keep
 		return nil, replica, startup.Misconfigured(err)
 	}
 	p.backends.PresumeWish(logs.Current.Backend)
-	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State, RefusedReload: p.backends.Config.Refusal}
+	c := metalog.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State, RefusedReload: p.backends.Config.Refusal}
 	if !replica.Observes() {
 		current := logs.Current
 		if len(members) > 0 {
@@ -111,7 +111,7 @@ func (n *Node) launch(ctx context.Context, p *participant, keeper *identity.Keep
 			return nil, replica, errors.Join(startup.Misconfigured(err), backend.Stop(ctx, c.Current))
 		}
 	}
-	log := chain.New(c, n.log)
+	log := metalog.New(c, n.log)
 	if c.Current != nil {
 		if err := keeper.CheckLog(ctx, log); err != nil {
 			return nil, replica, errors.Join(err, backend.Stop(ctx, c.Current))

@@ -6,22 +6,22 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/auth/pemfile"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/bucket/s3"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/objectstore/s3"
 )
 
 // OpenStore returns the configured object store, or nil if there is none. It reads files and the AWS_ variables, but
 // sends no request.
-func OpenStore(t configs.Tiering) (bucket.Store, error) {
+func OpenStore(t configs.Tiering) (objectstore.Store, error) {
 	if t.URL == "" {
 		return nil, nil
 	}
-	at, err := bucket.ParseURL(t.URL)
+	at, err := objectstore.ParseURL(t.URL)
 	if err != nil {
 		return nil, fmt.Errorf("tiering/url: %w", err)
 	}
 	if at.Dir != "" {
-		return bucket.Dir(at.Dir), nil
+		return objectstore.Dir(at.Dir), nil
 	}
 	cfg := s3.Config{
 		Bucket: at.Bucket, Prefix: at.Prefix, Endpoint: t.Endpoint, Region: t.Region, VirtualHosted: t.VirtualHosted,

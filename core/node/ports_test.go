@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -95,15 +95,15 @@ func TestPortsAtTheEndOfASwitch(t *testing.T) {
 	must.NoError(t, err)
 	defer dir.Close()
 	must.NoError(t, dir.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}))
-	old, next := chain.Generation{Backend: "etcd-raft"}, chain.Generation{Number: 1, Backend: "hashicorp-raft"}
+	old, next := metalog.Generation{Backend: "etcd-raft"}, metalog.Generation{Number: 1, Backend: "hashicorp-raft"}
 	cfg.Consensus.Backend = next.Backend
 	for _, step := range []struct {
-		state chain.State
+		state metalog.State
 		want  string
 	}{
-		{chain.State{Current: old, Next: &next, Highest: 1}, "7101 always false|7301 always false"},
-		{chain.State{Current: next, Previous: &old, Highest: 1}, "7101 switch true|7301 always false"},
-		{chain.State{Current: next, Highest: 1}, "7101 switch false|7301 always false"},
+		{metalog.State{Current: old, Next: &next, Highest: 1}, "7101 always false|7301 always false"},
+		{metalog.State{Current: next, Previous: &old, Highest: 1}, "7101 switch true|7301 always false"},
+		{metalog.State{Current: next, Highest: 1}, "7101 switch false|7301 always false"},
 	} {
 		must.NoError(t, dir.SetGenerations(step.state))
 		ports, _, err := node.Ports(cfg)

@@ -3,8 +3,8 @@ package node
 import (
 	"strings"
 
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // maxNamedKeys bounds the keys in one line of the log or of a report.
@@ -33,16 +33,16 @@ func (n *Node) reload() {
 func (n *Node) compareFile() {
 	fresh, err := n.opts.Reload()
 	if err != nil { // it may quote the file, which those who ask for the node's health must not read
-		n.edits.Store(&causes.FileEdits{Unusable: true})
+		n.edits.Store(&diagnosis.FileEdits{Unusable: true})
 		return
 	}
 	n.noteEdits(configs.Changed(n.Config(), fresh))
 }
 
 func (n *Node) noteEdits(changed []string) {
-	var edits *causes.FileEdits
+	var edits *diagnosis.FileEdits
 	if waiting := configs.AwaitingRestart(changed); len(waiting) > 0 {
-		edits = &causes.FileEdits{Keys: shortened(waiting)}
+		edits = &diagnosis.FileEdits{Keys: shortened(waiting)}
 	}
 	n.edits.Store(edits)
 }

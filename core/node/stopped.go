@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backend"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -32,7 +32,7 @@ func StoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
 // cluster listener. Both are nil if cluster/tls is off.
 func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
 	var c broker.Config
-	unwatched := certificates.NewWatcher(certificates.Interval, slog.New(slog.DiscardHandler))
+	unwatched := certreload.NewWatcher(certreload.Interval, slog.New(slog.DiscardHandler))
 	if err := clusterTLS(&c, cfg.Cluster, unwatched); err != nil {
 		return nil, nil, fmt.Errorf("cluster/tls: %w", err)
 	}

@@ -8,14 +8,14 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // listenerTLS returns the TLS configuration of a client or admin listener, and watches its
 // files. name identifies them in the log.
-func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher) (*tls.Config, error) {
-	files := certificates.Files{Cert: c.Cert, Key: c.Key}
+func listenerTLS(name string, c configs.ListenerTLS, certs *certreload.Watcher) (*tls.Config, error) {
+	files := certreload.Files{Cert: c.Cert, Key: c.Key}
 	if c.ClientAuth != "none" { // cert-manager may leave an unused CA file empty
 		files.CA = c.CA
 	}
@@ -24,7 +24,7 @@ func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher
 		return nil, err
 	}
 	current := &atomic.Pointer[tls.Config]{}
-	take := func(m certificates.Material) error {
+	take := func(m certreload.Material) error {
 		fresh, err := serverTLS(c, m)
 		if err == nil {
 			current.Store(fresh)
@@ -34,7 +34,7 @@ func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher
 	if err := take(m); err != nil {
 		return nil, err
 	}
-	certs.Add(name, files, m, func(_ context.Context, m certificates.Material) error {
+	certs.Add(name, files, m, func(_ context.Context, m certreload.Material) error {
 		if _, err := m.Pair(); err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher
 	return newest(current), nil
 }
 
-func serverTLS(c configs.ListenerTLS, m certificates.Material) (*tls.Config, error) {
+func serverTLS(c configs.ListenerTLS, m certreload.Material) (*tls.Config, error) {
 	pair, err := tls.X509KeyPair(m.Cert, m.Key)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func newest(current *atomic.Pointer[tls.Config]) *tls.Config {
 
 // clusterTLS secures the traffic between brokers, if the config says so. The files
 // are watched.
-func clusterTLS(c *broker.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
+func clusterTLS(c *broker.Config, cluster configs.Cluster, certs *certreload.Watcher) error {
 	if !cluster.TLS.Enabled() {
 		return nil
 	}
@@ -90,11 +90,11 @@ func clusterTLS(c *broker.Config, cluster configs.Cluster, certs *certificates.W
 		client.Store(cl)
 		return nil
 	}
-	m, err := certificates.PeerFiles(cluster.TLS).Read()
+	m, err := certreload.PeerFiles(cluster.TLS).Read()
 	if err != nil {
 		return err
 	}
-	if err := take(certificates.PeerIdentity(cluster.TLS, m)); err != nil {
+	if err := take(certreload.PeerIdentity(cluster.TLS, m)); err != nil {
 		return err
 	}
 	certs.AddPeer("cluster/tls", cluster.TLS, m, func(_ context.Context, fresh *consensus.PeerTLS) error { return take(fresh) })

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/plugins/solo"
@@ -80,14 +80,14 @@ func TestLimitsForTopicsReachTheBroker(t *testing.T) {
 }
 
 func TestHangupReloadsCertificates(t *testing.T) {
-	files := certificates.Files{Cert: filepath.Join(t.TempDir(), "cert.pem")}
+	files := certreload.Files{Cert: filepath.Join(t.TempDir(), "cert.pem")}
 	if err := os.WriteFile(files.Cert, []byte("new"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	hangups, reloaded := make(chan os.Signal, 1), make(chan struct{})
 	n := nodeFromFile(t, "", Options{Hangups: hangups})
-	n.certs = certificates.NewWatcher(time.Hour, n.log) // so only the signal can cause a reload
-	n.certs.Add("listener", files, certificates.Material{Cert: []byte("old")}, func(context.Context, certificates.Material) error {
+	n.certs = certreload.NewWatcher(time.Hour, n.log) // so only the signal can cause a reload
+	n.certs.Add("listener", files, certreload.Material{Cert: []byte("old")}, func(context.Context, certreload.Material) error {
 		close(reloaded)
 		return nil
 	})

@@ -1,7 +1,7 @@
 // Package ops holds what a running node offers to operators: the admin listener (admin), the web console (console,
-// delegate), and the reports behind them and the metrics (status, history, exporter). The packages in backup are the
+// impersonation), and the reports behind them and the metrics (status, timeseries, exporter). The packages in backup are the
 // client that backs a cluster up.
 //
 // A new page, endpoint or report belongs here. If a Kafka client could compute it, the computation belongs in
-// core/view, where the command line shares it.
+// core/adminclient, where the command line shares it.
 package ops

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/embedded"
+	"github.com/quorate/quorate/consensus/sdk/inprocess"
 )
 
 func listenFor(t *testing.T, cluster string) *layer {
@@ -21,7 +21,7 @@ func listenFor(t *testing.T, cluster string) *layer {
 
 func listenWith(t *testing.T, cfg consensus.StartConfig) *layer {
 	t.Helper()
-	s, err := listen(cfg, embedded.Environment{})
+	s, err := listen(cfg, inprocess.Environment{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Message }
 func (r *Refusal) Unwrap() error { return r.Code }
 
-// BrokerMessage lets package failure find the message.
+// BrokerMessage lets package clienterror find the message.
 func (r *Refusal) BrokerMessage() string { return r.Message }
 
 // Requested returns the call in req and its arguments as JSON. The name is empty for Kafka's plain request.

@@ -13,7 +13,7 @@ import (
 var (
 	// advice matches a string literal that tells an operator to take a step that can cost records.
 	advice   = regexp.MustCompile(`"[^"\n]*(\bmov(e|ing) [^";:\n]+ (aside|away|out of|elsewhere)\b|elect --unclean|once with --)`)
-	ownPages = regexp.MustCompile(`tier|mirror|bucket`)
+	ownPages = regexp.MustCompile(`tier|remotelog|mirror|objectstore`)
 	testName = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 )
 

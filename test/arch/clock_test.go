@@ -17,13 +17,13 @@ func TestStoredTimesAreTheClusters(t *testing.T) {
 		"core/ops/admin/limits.go",                    // a duration in an atomic
 		"core/ops/admin/snapshot.go",                  // when an archive was written, for reports
 		"core/ops/backup",                             // runs outside the nodes
-		"core/ops/history/sampler.go",                 // a duration in an atomic
+		"core/ops/timeseries/sampler.go",              // a duration in an atomic
 		"core/replication/replica/repair/scrubber.go", // when a pass ended, for a metric
-		"core/storage/aside/store.go",                 // entries stay until an operator removes them
+		"core/storage/quarantine/store.go",            // entries stay until an operator removes them
 		"core/storage/log/recovery.go",                // an identifier
-		"core/view/records/comparison.go",             // a time in a search
+		"core/adminclient/records/comparison.go",      // a time in a search
 	}
-	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/ops", "core/replication", "core/storage", "core/view") {
+	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/ops", "core/replication", "core/storage", "core/adminclient") {
 		if harmless.has(name) {
 			continue
 		}

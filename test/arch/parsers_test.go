@@ -41,14 +41,14 @@ var codeRules = []codeRule{{
 	because: "use parse.TextReader",
 }, {
 	// Other code takes apart addresses that have been checked, or that a socket reports.
-	in:      paths{"cmd/quorate", "cmd/internal", "core/view", "core/node/configs/values.go", "core/node/configs/kafkaenv", "!cmd/internal/adminclient/find.go"},
+	in:      paths{"cmd/quorate", "cmd/internal", "core/adminclient", "core/node/configs/values.go", "core/node/configs/kafkaenv", "!cmd/internal/adminhttp/find.go"},
 	code:    regexp.MustCompile(`^(net\.SplitHostPort|netip\.ParseAddrPort|url\.Parse)\(|^strings\.\w+\(.*://"\)$`),
 	because: "use parse.Address",
 }, {
 	// The demo writes only to its scratch directory.
-	in:      paths{"cmd/quorate", "cmd/internal", "core/node/metafile", "core/node/offline", "!cmd/quorate/demo"},
+	in:      paths{"cmd/quorate", "cmd/internal", "core/node/snapshotfile", "core/node/offline", "!cmd/quorate/demo"},
 	code:    regexp.MustCompile(`^(os|root)\.(Create|CreateTemp|WriteFile|OpenFile)\(`),
-	because: "use package outfile, which handles pipes, links and owners",
+	because: "use package atomicfile, which handles pipes, links and owners",
 }}
 
 // checkCode returns the violations of codeRules in a file, whose name is relative to the module.

@@ -5,7 +5,7 @@ package arch
 var order = []string{
 	"docs", "protocol", "consensus", "plugins",
 	"core/sleep", "core/clock", "core/parse", "core/humanize", "core/storage", "core/cluster", "core/replication", "core/coordinator",
-	"core/view", "core/kafka", "core/ops", "core/broker", "core/node",
+	"core/adminclient", "core/kafka", "core/ops", "core/broker", "core/node",
 	"cmd", "test",
 }
 
@@ -28,11 +28,11 @@ var rules = []rule{{
 	},
 	because: "a broker knows the contract but no backend, so it runs in tests without processes",
 }, {
-	from: paths{"core", "cmd", "plugins", "consensus", "!consensus/sdk", "!consensus/host", "!consensus/internal", "!consensus/consensuspb", "!consensus/consensustest/kit"},
+	from: paths{"core", "cmd", "plugins", "consensus", "!consensus/sdk", "!consensus/host", "!consensus/internal", "!consensus/consensuspb", "!consensus/consensustest/conformance"},
 	to:   paths{"google.golang.org/grpc", "github.com/hashicorp/go-plugin"}, tests: true,
 	because: "only the host and the SDK know how a plugin is reached",
 }, {
-	from: paths{"core/view"}, to: paths{"core/storage", "core/cluster", "core/replication", "core/coordinator", "!core/cluster/commitstatus"},
+	from: paths{"core/adminclient"}, to: paths{"core/storage", "core/cluster", "core/replication", "core/coordinator", "!core/cluster/commitstatus"},
 	because: "the operator's client learns only what a broker tells a client; what both sides need is in protocol/adminapi",
 }, {
 	from: paths{"core/kafka"}, to: paths{"core/storage/log", "core/storage/wal", "!core/storage/log/"},

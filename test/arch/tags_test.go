@@ -9,7 +9,7 @@ import (
 func TestTaggedFieldsOfTheControllerDiffer(t *testing.T) {
 	declaration := regexp.MustCompile(`(\w+Tag) += (\d+)`)
 	names := map[string]string{} // by number
-	for file, source := range filesBelow(t, ".go", "core/cluster", "core/view") {
+	for file, source := range filesBelow(t, ".go", "core/cluster", "core/adminclient") {
 		for _, m := range declaration.FindAllStringSubmatch(source, -1) {
 			if other, taken := names[m[2]]; taken {
 				t.Errorf("%s: %s and %s are both %s", file, m[1], other, m[2])

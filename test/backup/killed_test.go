@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/restore"
 	"github.com/quorate/quorate/test/must"
 )
@@ -57,7 +57,7 @@ func TestKilledCommandsContinue(t *testing.T) {
 	// The repetition meets a full disk, and then loses its leader.
 	leader, err := s.Leader(step(t), s.Node(1), "copy", 0)
 	must.NoError(t, err)
-	var cluster *remote.Cluster
+	var cluster *clusterclient.Cluster
 	sent := 0
 	cluster, at := s.inProcess(func(_ string, req kmsg.Request) kmsg.Response {
 		if req.Key() != kmsg.Produce.Int16() {

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/seaweed"
 	"github.com/quorate/quorate/test/volume"
@@ -25,7 +25,7 @@ import (
 
 // mockS3 is a bucket on loopback, with the features that SeaweedFS lacks.
 type mockS3 struct {
-	objects                     bucket.Memory
+	objects                     objectstore.Memory
 	noDelete, noReplace, thawed atomic.Bool
 	archivedBefore              atomic.Int64 // chunks, in nanoseconds
 }
@@ -40,7 +40,7 @@ func (s *site) useMockS3() *mockS3 {
 	return m
 }
 
-func (m *mockS3) isArchived(o bucket.Object) bool {
+func (m *mockS3) isArchived(o objectstore.Object) bool {
 	return strings.HasPrefix(o.Name, "chunks/") && o.Modified.UnixNano() < m.archivedBefore.Load()
 }
 

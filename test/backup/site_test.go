@@ -25,12 +25,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/create"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/test/executable"
@@ -203,7 +203,7 @@ func (s *site) fill(topic string, partitions int32, kilobytes int) {
 // read returns a topic's committed records, as franz-go selects them.
 func (s *site) read(topic string) (all []*kgo.Record) {
 	s.t.Helper()
-	reader := source.NewClient(remote.NewConn(s.kafka))
+	reader := source.NewClient(clusterclient.NewConn(s.kafka))
 	await(s.t, "the records of "+topic, func(ctx context.Context) error {
 		layout, err := reader.Layout(ctx, []string{topic})
 		partitions := layout.Topics[topic].Partitions
@@ -264,7 +264,9 @@ func (s *site) commit(group, topic string, offset int64) {
 }
 
 // freshAdmin returns an admin client that remembers no deleted topic's id.
-func (s *site) freshAdmin() *kadm.Client { return kadm.NewClient(s.client(remote.ClientOptions()...)) }
+func (s *site) freshAdmin() *kadm.Client {
+	return kadm.NewClient(s.client(clusterclient.ClientOptions()...))
+}
 
 func (s *site) committed(group string) (all kadm.OffsetResponses) {
 	s.t.Helper()
@@ -307,12 +309,12 @@ func (c intercepted) Request(ctx context.Context, broker int32, req kmsg.Request
 	return c.Conn.Request(ctx, broker, req)
 }
 
-func (s *site) inProcess(hook func(string, kmsg.Request) kmsg.Response) (*remote.Cluster, *location.Location) {
+func (s *site) inProcess(hook func(string, kmsg.Request) kmsg.Response) (*clusterclient.Cluster, *repository.Location) {
 	must.NoError(s.t, os.MkdirAll(s.safe, 0o700))
-	at, err := location.Open(step(s.t), bucket.Dir(s.safe))
+	at, err := repository.Open(step(s.t), objectstore.Dir(s.safe))
 	must.NoError(s.t, err)
-	conn := intercepted{remote.NewConn(s.client(remote.ClientOptions()...)), hook}
-	return &remote.Cluster{Conn: conn, Patience: time.Minute, LongPatience: time.Minute, Meter: &remote.Meter{}}, at
+	conn := intercepted{clusterclient.NewConn(s.client(clusterclient.ClientOptions()...)), hook}
+	return &clusterclient.Cluster{Conn: conn, Patience: time.Minute, LongPatience: time.Minute, Meter: &clusterclient.Meter{}}, at
 }
 
 func (s *site) backUpWith(hook func(string, kmsg.Request) kmsg.Response) create.Result {

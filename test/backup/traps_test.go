@@ -22,7 +22,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/ops/backup/create"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/ops/backup/restore"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
@@ -138,7 +138,7 @@ func erasedKeysAgeOut(s *site) {
 	s.wantCopy("-c cleanup.policy=delete", "0:k=secret 1:k=")
 
 	_, at := s.inProcess(nil)
-	must.NoError(s.t, at.Locked(step(s.t), nil, func(ctx context.Context, lock *location.Lock) error {
+	must.NoError(s.t, at.Locked(step(s.t), nil, func(ctx context.Context, lock *repository.Lock) error {
 		entries, err := at.Entries(ctx)
 		must.NoError(s.t, err)
 		p, err := at.Load(ctx, entries[len(entries)-1])

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/distance"
-	"github.com/quorate/quorate/consensus/consensustest/links"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/test/network"
 )
 
@@ -40,9 +40,9 @@ type kafkaCluster struct {
 	cmds     []*exec.Cmd
 
 	rtt     time.Duration // between nodes on loopback; the fields below are nil if it is 0
-	proxies *links.Network
+	proxies *faultproxy.Network
 	proxied map[string]string // the proxies' addresses, by those of the listeners
-	line    *distance.Line
+	line    *netdelay.Line
 }
 
 // startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing. It runs on the network, or
@@ -147,7 +147,7 @@ log.initial.task.delay.ms=200
 	if k.lan == nil {
 		return k.start(cmd)
 	}
-	err = k.lan.Launch(n, func(gate *syncgate.Gate) (int, error) {
+	err = k.lan.Launch(n, func(gate *fsyncpause.Gate) (int, error) {
 		cmd.Path, cmd.Args = r.binary, append([]string{r.binary}, gate.Args(cmd.Path, cmd.Args[1:]...)...)
 		pid, err = k.start(cmd)
 		return pid, err

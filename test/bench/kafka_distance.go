@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/distance"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 )
 
@@ -21,7 +21,7 @@ func (k *kafkaCluster) delay(nodes []*lab.Node) error {
 		return err
 	}
 	defer func() { _ = reserved.Release() }() // the proxies hold the ports from now on
-	k.proxies, k.proxied = links.New(nil), map[string]string{}
+	k.proxies, k.proxied = faultproxy.New(nil), map[string]string{}
 	for _, n := range nodes {
 		for _, address := range []string{n.Broker, n.Raft} {
 			proxy := fmt.Sprint("127.0.0.1:", reserved.Numbers[len(k.proxied)])
@@ -31,7 +31,7 @@ func (k *kafkaCluster) delay(nodes []*lab.Node) error {
 			k.proxied[address] = proxy
 		}
 	}
-	k.line, err = distance.Start(k.proxies, distance.Link{A: dialler, B: listener, RTT: k.rtt})
+	k.line, err = netdelay.Start(k.proxies, netdelay.Link{A: dialler, B: listener, RTT: k.rtt})
 	return err
 }
 

@@ -12,14 +12,14 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/test/seaweed"
 )
 
 // withStore turns a measurement into a part that runs SeaweedFS. The clusters of its runner have that store.
-func withStore(measure func(context.Context, *runner, bucket.Store) ([]row, error)) func(context.Context, *runner) ([]row, error) {
+func withStore(measure func(context.Context, *runner, objectstore.Store) ([]row, error)) func(context.Context, *runner) ([]row, error) {
 	return func(ctx context.Context, r *runner) (_ []row, err error) {
 		program, err := seaweed.Find(".")
 		if err != nil {
@@ -73,7 +73,7 @@ func (t topic) fill(ctx context.Context, records int) error {
 		return err
 	}
 	err = lab.Await(ctx, "the upload of "+t.name, func(ctx context.Context) (bool, string) {
-		d, err := view.DescribeTopic(ctx, client, t.name)
+		d, err := adminclient.DescribeTopic(ctx, client, t.name)
 		if err != nil || d.Tiers == nil {
 			return false, fmt.Sprint(err)
 		}
@@ -89,7 +89,7 @@ func (t topic) fill(ctx context.Context, records int) error {
 }
 
 // tieredWrites compares a steady load on a tiered topic and on an ordinary one that deletes as many segments.
-func tieredWrites(ctx context.Context, r *runner, _ bucket.Store) (rows []row, err error) {
+func tieredWrites(ctx context.Context, r *runner, _ objectstore.Store) (rows []row, err error) {
 	const segmentBytes = 2 << 20
 	s, err := r.startTiered(ctx, 3, segmentBytes, nil)
 	if err != nil {
@@ -125,7 +125,7 @@ func tieredWrites(ctx context.Context, r *runner, _ bucket.Store) (rows []row, e
 }
 
 // tieredMoves compares the time to move a replica with a short history and with a long one.
-func tieredMoves(ctx context.Context, r *runner, _ bucket.Store) ([]row, error) {
+func tieredMoves(ctx context.Context, r *runner, _ objectstore.Store) ([]row, error) {
 	const short, long = 30, 300 // MB
 	s, err := r.startTiered(ctx, 3, 8<<20, uploadPromptly)
 	if err != nil {
@@ -171,7 +171,7 @@ func (t topic) moveTo(ctx context.Context, admin *kadm.Client, replicas ...int32
 
 // allTiered repeats a part with every topic tiered.
 func allTiered(run func(context.Context, *runner) ([]row, error)) func(context.Context, *runner) ([]row, error) {
-	return withStore(func(ctx context.Context, r *runner, _ bucket.Store) ([]row, error) {
+	return withStore(func(ctx context.Context, r *runner, _ objectstore.Store) ([]row, error) {
 		rows, err := run(ctx, r)
 		for i := range rows {
 			rows[i].name = "tiered, " + rows[i].name

@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/workload"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // historyRecords is about five times what a broker caches.
 const historyRecords = 600_000
 
 // tieredReads measures the readers of one partition's history.
-func tieredReads(ctx context.Context, r *runner, store bucket.Store) ([]row, error) {
+func tieredReads(ctx context.Context, r *runner, store objectstore.Store) ([]row, error) {
 	s, err := r.startTiered(ctx, 1, 16<<20, uploadPromptly)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func tieredReads(ctx context.Context, r *runner, store bucket.Store) ([]row, err
 }
 
 // downloadAll reads one object after the other, each with one request.
-func downloadAll(ctx context.Context, store bucket.Store) error {
+func downloadAll(ctx context.Context, store objectstore.Store) error {
 	var buffer []byte
 	for o, err := range store.List(ctx, "") {
 		if err != nil {
@@ -69,7 +69,7 @@ func downloadAll(ctx context.Context, store bucket.Store) error {
 		if int64(len(buffer)) < o.Size {
 			buffer = make([]byte, o.Size)
 		}
-		if err := store.ReadAt(ctx, o.Name, buffer[:o.Size], 0); err != nil && !errors.Is(err, bucket.ErrNotFound) { // a broker's probe
+		if err := store.ReadAt(ctx, o.Name, buffer[:o.Size], 0); err != nil && !errors.Is(err, objectstore.ErrNotFound) { // a broker's probe
 			return err
 		}
 	}

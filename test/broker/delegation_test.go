@@ -22,13 +22,13 @@ import (
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/test/must"
 )
 
 var (
-	root  = delegate.Identity{Principal: "User:root", Host: "127.0.0.1"}
-	alice = delegate.Identity{Principal: "User:alice", Host: "127.0.0.1"}
+	root  = impersonation.Identity{Principal: "User:root", Host: "127.0.0.1"}
+	alice = impersonation.Identity{Principal: "User:alice", Host: "127.0.0.1"}
 )
 
 // pair is two brokers with ACLs. They advertise one and the same address, on listeners of different names that
@@ -114,7 +114,7 @@ func (c lossyConn) Write(p []byte) (int, error) {
 }
 
 // client returns a delegated client of broker 1.
-func (p *pair) client(t *testing.T, who delegate.Identity, opts ...kgo.Opt) *kgo.Client {
+func (p *pair) client(t *testing.T, who impersonation.Identity, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := p.brokers[0].Delegates().Client(who, opts...)
 	must.NoError(t, err)
@@ -179,7 +179,7 @@ func TestDelegatedClients(t *testing.T) {
 	t.Run("ACLs and their hosts apply on both brokers", func(t *testing.T) {
 		p.setACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "orders"))
 		p.synced(t)
-		for who, want := range map[delegate.Identity]error{
+		for who, want := range map[impersonation.Identity]error{
 			alice: nil,
 			{Principal: alice.Principal, Host: "::ffff:127.0.0.1"}: nil,
 			{Principal: alice.Principal, Host: "192.0.2.7"}:        kerr.TopicAuthorizationFailed,
@@ -260,7 +260,7 @@ func TestDelegatedClients(t *testing.T) {
 		}
 	})
 	t.Run("a waiting fetch delays nobody", func(t *testing.T) {
-		elsewhere := delegate.Identity{Principal: root.Principal, Host: "192.0.2.8"}
+		elsewhere := impersonation.Identity{Principal: root.Principal, Host: "192.0.2.8"}
 		ctx, stop := context.WithCancel(p.ctx)
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -304,7 +304,7 @@ func TestDelegatedClientsHaveQuotasAndLimits(t *testing.T) {
 		}
 		host, _ := server.DelegatedEndpoint(int32(broker))
 		for open := 0; open <= 20 && err == nil; open++ {
-			client := p.client(t, delegate.Identity{Principal: root.Principal, Host: "192.0.2.9"}, kgo.SeedBrokers(host))
+			client := p.client(t, impersonation.Identity{Principal: root.Principal, Host: "192.0.2.9"}, kgo.SeedBrokers(host))
 			_, err = kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, client.SeedBrokers()[0])
 		}
 		if err == nil || !strings.Contains(err.Error(), "max_connections_per_ip") {
@@ -331,7 +331,7 @@ func TestDelegationToABrokerThatIsDown(t *testing.T) {
 	}
 	patient := kgo.RequestTimeoutOverhead(15 * time.Minute)
 	p.dead.Store(true)
-	if err := ask(p.client(t, root, patient)); !errors.Is(err, delegate.ErrUnreachable) {
+	if err := ask(p.client(t, root, patient)); !errors.Is(err, impersonation.ErrUnreachable) {
 		t.Errorf("dead: got %v", err)
 	}
 	p.anyBrokerAnswers(t)
@@ -340,7 +340,7 @@ func TestDelegationToABrokerThatIsDown(t *testing.T) {
 	must.NoError(t, ask(connected))
 	p.frozen.Store(true)
 	for _, client := range []*kgo.Client{connected, p.client(t, root, patient)} {
-		if err := ask(client); !errors.Is(err, delegate.ErrUnreachable) {
+		if err := ask(client); !errors.Is(err, impersonation.ErrUnreachable) {
 			t.Errorf("frozen: got %v", err)
 		}
 	}

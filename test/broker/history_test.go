@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/protocol/adminapi/lag"
 	"github.com/quorate/quorate/test/must"
 )
@@ -27,13 +27,13 @@ func (p *pair) commit(t *testing.T, group, topic string, offsets ...int64) {
 }
 
 // lags returns the lag once every node has its groups and has read their timestamps.
-func (p *pair) lags(t *testing.T) (lags history.Lags) {
+func (p *pair) lags(t *testing.T) (lags timeseries.Lags) {
 	t.Helper()
 	until(p.ctx, t, "the lag is complete", func() bool {
 		var err error
 		lags, err = p.brokers[0].History().Lag(p.ctx, root)
 		must.NoError(t, err)
-		return len(lags.Missing) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(lags.Groups)), func(g history.GroupLag) bool { return g.Unknown+g.Undated > 0 })
+		return len(lags.Missing) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(lags.Groups)), func(g timeseries.GroupLag) bool { return g.Unknown+g.Undated > 0 })
 	})
 	return lags
 }
@@ -65,7 +65,7 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 			}
 			return all.Brokers[2].BytesOut > 0 && all.Now.BytesOut > all.Brokers[2].BytesOut && rates["orders"].BytesOut > 0
 		})
-		if _, err := h.Throughput(p.ctx, alice); !errors.Is(err, history.ErrForbidden) {
+		if _, err := h.Throughput(p.ctx, alice); !errors.Is(err, timeseries.ErrForbidden) {
 			t.Errorf("alice: got %v", err)
 		}
 	})

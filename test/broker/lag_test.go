@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -25,8 +25,8 @@ func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 	client := s.client(t, root)
 	until(s.ctx, t, fmt.Sprintf("every view shows a lag of %d for %s", want, group), func() bool {
 		listed, listErr := s.adm.ListGroups(s.ctx)
-		list, sumErr := view.SummarizeGroups(s.ctx, client, kadm.ListedGroups{group: listed[group]})
-		described, describeErr := view.DescribeGroup(s.ctx, client, group)
+		list, sumErr := adminclient.SummarizeGroups(s.ctx, client, kadm.ListedGroups{group: listed[group]})
+		described, describeErr := adminclient.DescribeGroup(s.ctx, client, group)
 		var sum int64
 		for _, o := range described.Offsets {
 			sum += max(o.Lag, 0)
@@ -81,9 +81,9 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	trim(3, 3)
 	wantLags(6, 6, 2)
 	for to, want := range map[string]int64{"earliest": 0, "latest": 3} {
-		target, err := view.ParseResetTarget(to, time.Now())
+		target, err := adminclient.ParseResetTarget(to, time.Now())
 		must.NoError(t, err)
-		plan, err := view.PlanReset(s.ctx, s.client(t, root), view.GroupRef{Name: "half"}, []string{"t"}, nil, target)
+		plan, err := adminclient.PlanReset(s.ctx, s.client(t, root), adminclient.GroupRef{Name: "half"}, []string{"t"}, nil, target)
 		if err != nil || plan[0].Skipped != want {
 			t.Errorf("a reset to %s: got %+v, %v, want %d records skipped", to, plan, err, want)
 		}

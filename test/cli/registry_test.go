@@ -11,7 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/core/adminclient/schemas/schemastest"
 )
 
 // registry ADDRESS TOPIC ITEM... serves a schema registry until the script ends. It writes an Avro record for each item

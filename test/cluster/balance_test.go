@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -54,7 +54,7 @@ func (o operator) fails(ctx context.Context, line, want string) {
 	}
 }
 
-func (o operator) brokers(ctx context.Context) (list []view.Broker) {
+func (o operator) brokers(ctx context.Context) (list []adminclient.Broker) {
 	o.t.Helper()
 	must.NoError(o.t, json.Unmarshal([]byte(o.run(ctx, "broker list -o json")), &list))
 	return list
@@ -86,8 +86,8 @@ func (o operator) awaitBroker(ctx context.Context, id int32, fenced bool) {
 			if !n.Running() {
 				continue
 			}
-			list, _, err := view.RegisteredBrokers(ctx, client.Broker(n.ID))
-			if err != nil || !slices.ContainsFunc(list, func(b view.Broker) bool { return b.ID == id && b.Fenced == fenced }) {
+			list, _, err := adminclient.RegisteredBrokers(ctx, client.Broker(n.ID))
+			if err != nil || !slices.ContainsFunc(list, func(b adminclient.Broker) bool { return b.ID == id && b.Fenced == fenced }) {
 				return false, "another state on " + n.Client
 			}
 		}

@@ -16,9 +16,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -33,15 +33,15 @@ func TestHealthNamesTheCause(t *testing.T) {
 		for _, tt := range []struct {
 			name  string
 			cause func(*lab.Cluster, *lab.Node) error
-			kind  causes.Kind
-			port  causes.Port
+			kind  diagnosis.Kind
+			port  diagnosis.Port
 			// own is in the console of the ill node, and metric in the metrics of some node.
 			own, metric string
 		}{
-			{"port", func(c *lab.Cluster, n *lab.Node) error { c.BlockPort(n.ID); return nil }, causes.Blocked, causes.ClusterPort, "its cluster port", `port="cluster"} 1`},
-			{"disk", func(_ *lab.Cluster, n *lab.Node) error { return n.HangDisk() }, causes.Disk, "", "hangs, or is very slow", "quorate_broker_sidelined 1"},
-			{"cut", func(c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) }, causes.Isolated, causes.ClusterPort, "This node is cut off", "quorate_cluster_lost 1"},
-			{"backends", func(c *lab.Cluster, n *lab.Node) error { c.BlockBackends(n.ID); return nil }, causes.Blocked, causes.MetadataPort, "its port for topics", `port="topics"} 1`},
+			{"port", func(c *lab.Cluster, n *lab.Node) error { c.BlockPort(n.ID); return nil }, diagnosis.Blocked, diagnosis.ClusterPort, "its cluster port", `port="cluster"} 1`},
+			{"disk", func(_ *lab.Cluster, n *lab.Node) error { return n.HangDisk() }, diagnosis.Disk, "", "hangs, or is very slow", "quorate_broker_sidelined 1"},
+			{"cut", func(c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) }, diagnosis.Isolated, diagnosis.ClusterPort, "This node is cut off", "quorate_cluster_lost 1"},
+			{"backends", func(c *lab.Cluster, n *lab.Node) error { c.BlockBackends(n.ID); return nil }, diagnosis.Blocked, diagnosis.MetadataPort, "its port for topics", `port="topics"} 1`},
 		} {
 			t.Run(backend+"/"+tt.name, func(t *testing.T) {
 				c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Gated: true})
@@ -49,13 +49,13 @@ func TestHealthNamesTheCause(t *testing.T) {
 				keepWriting(ctx, t, c, backend)
 				ill, err := c.AwaitController(ctx)
 				must.NoError(t, err)
-				if err := ill.CanHangDisk(); err != nil && tt.kind == causes.Disk {
+				if err := ill.CanHangDisk(); err != nil && tt.kind == diagnosis.Disk {
 					t.Skipf("SKIPPED, and so not tested: a hanging disk: %v", err)
 				}
 				must.NoError(t, tt.cause(c, ill))
 				for _, asked := range c.Nodes() {
 					awaitHealth(ctx, t, asked, fmt.Sprint("only the fault of node ", ill.ID), func(r health.Report) bool {
-						others := slices.ContainsFunc(r.Causes, func(c causes.Cause) bool { return int(c.Node) != ill.ID })
+						others := slices.ContainsFunc(r.Causes, func(c diagnosis.Cause) bool { return int(c.Node) != ill.ID })
 						calledDown := strings.Contains(fmt.Sprint(r.Findings), "it is down")
 						return !r.Healthy && !others && !calledDown && len(r.Causes) > 0 && r.Causes[0].Kind == tt.kind && r.Causes[0].Port == tt.port
 					})

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -29,7 +29,7 @@ func savedOnLoglets(ctx context.Context, t *testing.T, c *lab.Cluster, file stri
 		if _, errs, err := c.Run(ctx, "consensus", "snapshot", "save", file); err != nil {
 			return false, fmt.Sprint(err, errs)
 		}
-		img, err := metafile.Read(file)
+		img, err := snapshotfile.Read(file)
 		must.NoError(t, err)
 		ids = nil
 		for _, name := range topics {

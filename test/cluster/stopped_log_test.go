@@ -23,7 +23,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/cluster/corruptioncheck"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/test/examples"
 	"github.com/quorate/quorate/test/must"
@@ -123,8 +123,8 @@ func (d *deceived) awaitMetric(ctx context.Context, series, value string) {
 func (d *deceived) awaitRecorded(ctx context.Context, want bool) {
 	d.Helper()
 	for _, n := range d.c.Nodes() {
-		must.NoError(d.T, lab.Await(ctx, fmt.Sprintf("%s to exist on node %d: %t", divergence.FileName, n.ID, want), func(context.Context) (bool, string) {
-			_, err := os.Stat(filepath.Join(n.DataDir(), divergence.FileName))
+		must.NoError(d.T, lab.Await(ctx, fmt.Sprintf("%s to exist on node %d: %t", corruptioncheck.FileName, n.ID, want), func(context.Context) (bool, string) {
+			_, err := os.Stat(filepath.Join(n.DataDir(), corruptioncheck.FileName))
 			return (err == nil) == want, fmt.Sprint(err)
 		}))
 	}
@@ -343,7 +343,7 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 	d.produceLiedAbout(ctx, "payments", "pay 100")
 	for _, n := range c.Nodes() {
 		must.NoError(t, lab.Await(ctx, fmt.Sprint("the suspects of node ", n.ID), func(context.Context) (bool, string) {
-			text, err := os.ReadFile(filepath.Join(n.DataDir(), divergence.FileName))
+			text, err := os.ReadFile(filepath.Join(n.DataDir(), corruptioncheck.FileName))
 			return strings.Contains(string(text), "suspects"), fmt.Sprint(err)
 		}))
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -33,7 +33,7 @@ func TestTopicsRenewCertificates(t *testing.T) {
 	onEachBackend(ctx, t, c)
 	file := filepath.Join(c.Dir, "metadata.qa")
 	savedOnLoglets(ctx, t, c, file, backends...)
-	img, err := metafile.Read(file)
+	img, err := snapshotfile.Read(file)
 	must.NoError(t, err)
 
 	rotate(ctx, t, c, "a second authority", certs.AddAuthority)

@@ -16,7 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/test/examples"
 	"github.com/quorate/quorate/test/must"
 )

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/test/network"
 	"github.com/quorate/quorate/test/releases"
 )
@@ -90,7 +90,7 @@ func (y *year) found(ctx context.Context) {
 // launch starts a node on its host, behind the node's own gate.
 func (y *year) launch(n *lab.Node, start func() error) error {
 	y.keys.brokers.Store(new(y.c.Bootstrap()))
-	return y.lan.Launch(n, func(*syncgate.Gate) (int, error) {
+	return y.lan.Launch(n, func(*fsyncpause.Gate) (int, error) {
 		err := start()
 		return n.PID(), err
 	})

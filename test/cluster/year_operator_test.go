@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 

@@ -37,7 +37,7 @@ func (y *year) profile(ctx context.Context, n *lab.Node, name string) string {
 // fills further, up to a limit that the year does not reach.
 func (y *year) liveHeap(ctx context.Context, n *lab.Node) int64 {
 	y.profile(ctx, n, "heap") // a pool keeps its buffers through one collection
-	size, err := audit.LiveHeap(y.profile(ctx, n, "heap"), "tier.Block.read")
+	size, err := audit.LiveHeap(y.profile(ctx, n, "heap"), "remotelog.Block.read")
 	y.must(err)
 	return size
 }

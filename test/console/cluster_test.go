@@ -23,7 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/core/adminclient/schemas/schemastest"
 	"github.com/quorate/quorate/test/must"
 )
 

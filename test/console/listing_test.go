@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/core/adminclient/schemas/schemastest"
 )
 
 //test:long

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 // markup opens a dialog, or loads from another host, wherever a page does not treat it as text.
@@ -194,8 +194,8 @@ func (c *cluster) groupsCaughtUp(ctx context.Context) (bool, string) {
 		members, partitions int
 		end                 int64
 	}{{"billing", "orders", 2, 6, 200}, {"shipping", "orders", 1, 6, 200}, {hostileGroup, hostileTopic, 1, 1, int64(len(hostileRecords()))}} {
-		d, err := view.DescribeMembers(ctx, c.Admin, g.group)
-		if d.State != "Stable" || len(d.Members) != g.members || slices.ContainsFunc(d.Members, func(m view.Member) bool { return len(m.Assigned) == 0 }) {
+		d, err := adminclient.DescribeMembers(ctx, c.Admin, g.group)
+		if d.State != "Stable" || len(d.Members) != g.members || slices.ContainsFunc(d.Members, func(m adminclient.Member) bool { return len(m.Assigned) == 0 }) {
 			return false, fmt.Sprintf("%q as %+v, %v", g.group, d, err)
 		}
 		offsets, err := c.Admin.FetchOffsets(ctx, g.group)

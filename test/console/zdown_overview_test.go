@@ -5,7 +5,7 @@ package console
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -48,9 +48,9 @@ func TestNodeDownLag(t *testing.T) {
 	b := visit(t, admin, "groups/gauges")
 	b.Want("Lag ≥", "1 partition without a leader", "sensors 2 – 1 No leader – –")
 	b.Check("group-down")
-	d, err := view.DescribeGroup(step(t), c.Kafka, "gauges")
+	d, err := adminclient.DescribeGroup(step(t), c.Kafka, "gauges")
 	must.NoError(t, err)
-	equal(t, "the row of the command line", d.Offsets[2], view.GroupOffset{Topic: "sensors", Partition: 2, Committed: 1, End: -1, Lag: -1})
+	equal(t, "the row of the command line", d.Offsets[2], adminclient.GroupOffset{Topic: "sensors", Partition: 2, Committed: 1, End: -1, Lag: -1})
 }
 
 //test:long

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/test/netns"
 )
 
@@ -53,7 +53,7 @@ type LAN struct {
 type host struct {
 	address   netip.Addr
 	namespace *netns.Namespace
-	disk      *syncgate.Gate
+	disk      *fsyncpause.Gate
 
 	broker      int    // its process id
 	clusterPort uint16 // where other brokers connect
@@ -115,7 +115,7 @@ func newHost(address netip.Addr) (*host, error) {
 	}
 	h := &host{address: address, namespace: n}
 	err = n.Do(func() (err error) { // a gate's socket is visible only in its own namespace
-		h.disk, err = syncgate.New()
+		h.disk, err = fsyncpause.New()
 		return err
 	})
 	if err != nil {
@@ -143,7 +143,7 @@ func (l *LAN) Hosts() map[int]string {
 }
 
 // Launch calls start on a node's host. It must start a broker with the node's addresses, behind the gate.
-func (l *LAN) Launch(n *lab.Node, start func(*syncgate.Gate) (pid int, err error)) error {
+func (l *LAN) Launch(n *lab.Node, start func(*fsyncpause.Gate) (pid int, err error)) error {
 	h := l.hosts[n.ID]
 	address, err := netip.ParseAddrPort(n.Broker)
 	if err != nil {
@@ -159,7 +159,7 @@ func (l *LAN) Launch(n *lab.Node, start func(*syncgate.Gate) (pid int, err error
 // Start starts a cluster whose options have the network's Hosts, and waits until it is ready.
 func (l *LAN) Start(ctx context.Context, c *lab.Cluster) error {
 	for _, n := range c.Nodes() {
-		err := l.Launch(n, func(gate *syncgate.Gate) (int, error) {
+		err := l.Launch(n, func(gate *fsyncpause.Gate) (int, error) {
 			err := n.StartBehind(gate)
 			return n.PID(), err
 		})

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/nameserver"
 )
@@ -56,7 +56,7 @@ func TestNameServer(t *testing.T) {
 
 func (s *scene) restart(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
-	must.NoError(t, s.lan.Launch(n, func(*syncgate.Gate) (int, error) { // a gate serves only one process
+	must.NoError(t, s.lan.Launch(n, func(*fsyncpause.Gate) (int, error) { // a gate serves only one process
 		err := n.Start()
 		return n.PID(), err
 	}))

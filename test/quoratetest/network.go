@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 )
@@ -28,7 +28,7 @@ type route struct {
 type network struct {
 	nodes    map[int]addresses
 	via      map[route]string // the proxies' addresses
-	proxies  *links.Network
+	proxies  *faultproxy.Network
 	reserved []*ports.Set // also while a node is down, so that it gets them back
 
 	mu  sync.Mutex
@@ -36,7 +36,7 @@ type network struct {
 }
 
 func newNetwork(nodes int) (*network, error) {
-	w := &network{nodes: map[int]addresses{}, via: map[route]string{}, proxies: links.New(nil), cut: map[int]bool{}}
+	w := &network{nodes: map[int]addresses{}, via: map[route]string{}, proxies: faultproxy.New(nil), cut: map[int]bool{}}
 	for id := 1; id <= nodes; id++ {
 		a, err := w.reserve(6)
 		if err != nil {
@@ -118,7 +118,7 @@ func (w *network) setCut(id int, cut bool) {
 	w.cut[id] = cut
 	for other := range w.nodes {
 		if other != id {
-			traffic := links.Traffic{Frozen: cut || w.cut[other]}
+			traffic := faultproxy.Traffic{Frozen: cut || w.cut[other]}
 			w.proxies.Set(uint64(id), uint64(other), traffic)
 			w.proxies.Set(uint64(other), uint64(id), traffic)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/quoratetest"
 	"github.com/quorate/quorate/test/slow"

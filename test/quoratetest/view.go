@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient/replication"
 )
 
 // brokers are connections to single nodes, by their ids.

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // The bucket and the keys that a server has. Both keys have the same secret.
@@ -129,7 +129,7 @@ func (s *Server) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return bucket.Check(ctx, store)
+	return objectstore.Check(ctx, store)
 }
 
 // Kill ends the process, if it runs.

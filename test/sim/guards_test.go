@@ -34,7 +34,7 @@ type compoundGuard struct {
 	edits       []string
 }
 
-// switchGuards uphold the invariants in core/cluster/chain/DESIGN.md. The sweep tests them.
+// switchGuards uphold the invariants in core/cluster/metalog/DESIGN.md. The sweep tests them.
 var switchGuards = []compoundGuard{
 	// One generation may change the image.
 	{"nothing changes during a freeze", "when copy", []string{
@@ -135,7 +135,7 @@ var diskGuards = []compoundGuard{
 	{"damage is fetched again", "disk rots", []string{"if ok && !p.Missing {", "if ok && !p.Missing && !OFF {"}},
 }
 
-// livenessGuards uphold the rules in core/cluster/vitals/DESIGN.md. The runs of TestLiveness test them.
+// livenessGuards uphold the rules in core/cluster/grayfailure/DESIGN.md. The runs of TestLiveness test them.
 var livenessGuards = []compoundGuard{
 	// A broker is judged by its progress.
 	{"a stalled job sidelines its broker", "the broker's syncs hang", []string{"behind && job.Stalled {", "behind && job.Stalled && !OFF {"}},

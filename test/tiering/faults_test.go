@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -166,7 +166,7 @@ func TestDamagedAndMissingObjects(t *testing.T) {
 	s.stop()
 	var end int64
 	for other := range st.chunks(t) {
-		if parsed, _ := tier.ParseName(path.Base(other)); path.Dir(other) == path.Dir(name) {
+		if parsed, _ := remotelog.ParseName(path.Base(other)); path.Dir(other) == path.Dir(name) {
 			must.NoError(t, st.Delete(step(t), other))
 			end = max(end, parsed.End)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -62,7 +62,7 @@ func (s site) awaitTiers(localStart, remoteEnd int64) {
 	s.t.Helper()
 	client := s.client()
 	await(s.t, fmt.Sprint("the offsets ", localStart, remoteEnd), func(ctx context.Context) (bool, any) {
-		d, err := view.DescribeTopic(ctx, client, "t")
+		d, err := adminclient.DescribeTopic(ctx, client, "t")
 		if err != nil || d.Tiers == nil || len(d.Tiers.Partitions) == 0 {
 			return false, err
 		}

@@ -23,7 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/test/must"
 )
@@ -147,7 +147,7 @@ func (s site) awaitTiered(topic string) (tiers []adminapi.TieredPartition) {
 	s.t.Helper()
 	client := s.client()
 	await(s.t, "the upload of "+topic, func(ctx context.Context) (bool, any) {
-		d, err := view.DescribeTopic(ctx, client, topic)
+		d, err := adminclient.DescribeTopic(ctx, client, topic)
 		if err != nil || d.Tiers == nil || len(d.Tiers.Partitions) < partitions {
 			return false, fmt.Sprint(d.Tiers, err)
 		}

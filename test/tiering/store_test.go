@@ -11,15 +11,15 @@ import (
 
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/bucket/buckettest"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/objectstore/objectstoretest"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/seaweed"
 )
 
 // store is an object store that a test can take away.
 type store struct {
-	bucket.Store
+	objectstore.Store
 	config       configs.Tiering
 	kill, revive func()
 }
@@ -27,7 +27,7 @@ type store struct {
 func directory(t *testing.T) store {
 	dir := t.TempDir()
 	return store{
-		Store: bucket.Dir(dir), config: configs.Tiering{URL: "file://" + dir},
+		Store: objectstore.Dir(dir), config: configs.Tiering{URL: "file://" + dir},
 		kill:   func() { must.NoError(t, os.Rename(dir, dir+".away")) },
 		revive: func() { must.NoError(t, os.Rename(dir+".away", dir)) },
 	}
@@ -51,7 +51,7 @@ func seaweedFS(t *testing.T) store {
 // chunks returns the sizes of the objects that hold records.
 func (s store) chunks(t *testing.T) map[string]int64 {
 	t.Helper()
-	sizes := buckettest.Sizes(t, s, "")
+	sizes := objectstoretest.Sizes(t, s, "")
 	maps.DeleteFunc(sizes, func(name string, _ int64) bool { return !strings.HasSuffix(name, ".chunk") })
 	return sizes
 }
@@ -67,13 +67,13 @@ func (s store) wantKept(t *testing.T, chunks map[string]int64) {
 	}
 }
 
-// The directory passes the same suite in package bucket.
+// The directory passes the same suite in package objectstore.
 //
 //test:long
 func TestS3Store(t *testing.T) {
 	s := seaweedFS(t)
-	buckettest.Run(t, s, 1100) // more than a page
-	t.Run("uploads", func(t *testing.T) { buckettest.Uploads(t, s) })
+	objectstoretest.Run(t, s, 1100) // more than a page
+	t.Run("uploads", func(t *testing.T) { objectstoretest.Uploads(t, s) })
 	for _, tt := range []struct{ bucket, key, secret, want string }{
 		{seaweed.Bucket, "unknown", seaweed.Secret, "does not know the access key"},
 		{seaweed.Bucket, seaweed.Key, "mistyped", "the secret key from"},
@@ -85,7 +85,7 @@ func TestS3Store(t *testing.T) {
 		must.NoError(t, seaweed.WriteCredentials(cfg.CredentialsFile, tt.key, tt.secret))
 		wrong, err := node.OpenStore(cfg)
 		must.NoError(t, err)
-		if err := bucket.Check(step(t), wrong); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if err := objectstore.Check(step(t), wrong); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%+v: got %v", tt, err)
 		}
 	}

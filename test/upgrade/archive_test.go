@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -114,7 +114,7 @@ func (s *sample) restore(ctx context.Context, t *testing.T, flags ...string) str
 	out := s.offline(ctx, t, append([]string{"snapshot", "restore"}, flags...)...)
 	file := filepath.Join(t.TempDir(), "restored.export")
 	s.offline(ctx, t, "export", "--linger", "0s", "--file", file)
-	img, err := metafile.Read(file)
+	img, err := snapshotfile.Read(file)
 	must.NoError(t, err)
 	if img.FeatureLevel != metadata.LowestServedLevel {
 		t.Errorf("the restored log is at feature level %d, want %d", img.FeatureLevel, metadata.LowestServedLevel)

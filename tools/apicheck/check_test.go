@@ -63,7 +63,7 @@ func TestPublicPackages(t *testing.T) {
 	}
 }
 
-// apiOf returns an API with the declarations in package kit, or an empty API if there are none.
+// apiOf returns an API with the declarations in package conformance, or an empty API if there are none.
 func apiOf(t *testing.T, declarations string) api {
 	t.Helper()
 	if declarations == "" {

@@ -20,9 +20,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // MaxWireBytes bounds a request or response. It has room for the largest batch that a broker stores, 100 MiB.
@@ -152,10 +152,10 @@ func (c *Connection) timedOut(ctx context.Context, client *kgo.Client, err error
 	defer cancel()
 	cluster := "the cluster at " + strings.Join(c.Bootstrap, ", ")
 	if c.PingOnce(ctx, client) != nil {
-		return failure.New(fmt.Sprintf("%s did not answer within %v", cluster, c.Timeout), err)
+		return clienterror.New(fmt.Sprintf("%s did not answer within %v", cluster, c.Timeout), err)
 	}
 	const why = "the metadata log or a partition may have no leader, and quorate cluster health names the cause"
-	return failure.New(fmt.Sprintf("%s answers, but did not complete the request within %v; %s", cluster, c.Timeout, why), err)
+	return clienterror.New(fmt.Sprintf("%s answers, but did not complete the request within %v; %s", cluster, c.Timeout, why), err)
 }
 
 // Ping checks that a broker answers. It waits for one to listen only if --timeout was given, so that a wrong address
@@ -187,17 +187,17 @@ func (c *Connection) Unreachable(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	if why := cmp.Or(failure.TLSReason(err), c.Login.Reason(err)); why != "" {
-		return failure.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
+	if why := cmp.Or(clienterror.TLSReason(err), c.Login.Reason(err)); why != "" {
+		return clienterror.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
 	}
-	if _, wantsTLS, _ := c.check(); wantsTLS && failure.IsHangUp(err) {
-		const why = "its prefix asks for TLS, but the listener closed the connection; if it has no TLS, remove the prefix; if it has, " + failure.AtLimit
-		return failure.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
+	if _, wantsTLS, _ := c.check(); wantsTLS && clienterror.IsHangUp(err) {
+		const why = "its prefix asks for TLS, but the listener closed the connection; if it has no TLS, remove the prefix; if it has, " + clienterror.AtLimit
+		return clienterror.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
 	}
-	if failure.IsHangUp(err) {
-		return failure.New(fmt.Sprintf("no broker answers at %s: %s", strings.Join(c.Bootstrap, ", "), failure.ClosedAtOnce), err)
+	if clienterror.IsHangUp(err) {
+		return clienterror.New(fmt.Sprintf("no broker answers at %s: %s", strings.Join(c.Bootstrap, ", "), clienterror.ClosedAtOnce), err)
 	}
-	return failure.New(fmt.Sprintf("no broker answers at %s: %s; is it running, and is --bootstrap right?", strings.Join(c.Bootstrap, ", "), failure.Reason(err)), err)
+	return clienterror.New(fmt.Sprintf("no broker answers at %s: %s; is it running, and is --bootstrap right?", strings.Join(c.Bootstrap, ", "), clienterror.Reason(err)), err)
 }
 
 // softwareVersion returns a version in the form that Apache Kafka requires in ApiVersions (KIP-511): ASCII letters

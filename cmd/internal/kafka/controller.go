@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // FreshestBroker returns the controller's broker, which has applied every acknowledged change. If
@@ -26,7 +26,7 @@ var errNoController = errors.New("the cluster has no controller right now; try a
 func Controller(ctx context.Context, client *kgo.Client) (int32, error) {
 	brokers, controller, err := Brokers(ctx, client)
 	if err != nil {
-		return 0, failure.Explain(err, "")
+		return 0, clienterror.Explain(err, "")
 	}
 	if !slices.Contains(brokers, controller) {
 		return 0, errNoController

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // Refusals keeps the brokers' reasons for refusing records. The client library passes on only the error code, so they
@@ -39,7 +39,7 @@ func (r *Refusals) WithReason(err error) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return failure.WithMessage(err, r.latest[code.Code])
+	return clienterror.WithMessage(err, r.latest[code.Code])
 }
 
 func (r *Refusals) dialer(timeout time.Duration, secure *tls.Config) kgo.Opt {

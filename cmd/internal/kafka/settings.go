@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // ParseSettings parses KEY=VALUE pairs. from begins its error messages: the flag and a blank, or nothing for arguments.
@@ -72,7 +72,7 @@ func DescribeSettings(ctx context.Context, broker kmsg.Requestor, kind kmsg.Conf
 	req.Resources, req.IncludeSynonyms = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}, true
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	if len(resp.Resources) != 1 {
 		return nil, errors.New("the broker did not return the settings")
@@ -81,7 +81,7 @@ func DescribeSettings(ctx context.Context, broker kmsg.Requestor, kind kmsg.Conf
 	for _, s := range r.Configs {
 		all[s.Name] = s
 	}
-	return all, failure.ExplainCode(r.ErrorCode, r.ErrorMessage)
+	return all, clienterror.ExplainCode(r.ErrorCode, r.ErrorMessage)
 }
 
 // CompleteSettings adds to a description those of the keys that it lacks, and fails if one is no setting. A broker leaves
@@ -166,10 +166,10 @@ func (c SettingsChange) Send(ctx context.Context, broker kmsg.Requestor, model s
 	req.Resources = append(req.Resources, resource)
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	for _, r := range resp.Resources {
-		err = cmp.Or(err, failure.ExplainCode(r.ErrorCode, r.ErrorMessage))
+		err = cmp.Or(err, clienterror.ExplainCode(r.ErrorCode, r.ErrorMessage))
 	}
 	return err
 }

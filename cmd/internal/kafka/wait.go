@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // retryPause is the interval at which a command asks again while a leader or coordinator is being replaced.
@@ -27,7 +27,7 @@ func UntilAvailable(ctx context.Context, f func() error) error {
 		if err != nil && ctx.Err() != nil {
 			return cmp.Or(last, err)
 		}
-		if !failure.IsUnavailable(err) {
+		if !clienterror.IsUnavailable(err) {
 			return err
 		}
 		last = err
@@ -51,7 +51,7 @@ const (
 func SeenEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, seen func(ctx context.Context, broker int32) bool) error {
 	brokers, _, err := Brokers(ctx, client)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	ctx, cancel := context.WithTimeout(ctx, everywhereLimit)
 	defer cancel()

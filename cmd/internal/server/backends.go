@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/lines"
+	"github.com/quorate/quorate/consensus/jsonlines"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
@@ -31,7 +31,7 @@ func ServeIfPlugin(args []string) {
 		ServePlugin(args[2])
 	}
 	if len(args) >= 3 && args[0] == "plugin" && args[1] == "bridge" {
-		lines.Serve(args[2], args[3:])
+		jsonlines.Serve(args[2], args[3:])
 	}
 }
 

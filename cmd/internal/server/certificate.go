@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/cmd/internal/checksum"
-	"github.com/quorate/quorate/consensus/consensustest/certificate"
+	"github.com/quorate/quorate/consensus/consensustest/conformance/certificate"
 	"github.com/quorate/quorate/consensus/host"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/checksum"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -22,25 +22,25 @@ func TestWarnUncertified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged", KitVersion: kit.Version}
+	good := conformance.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged", KitVersion: conformance.Version}
 	tests := []struct {
 		name        string
-		certificate *kit.Certificate
+		certificate *conformance.Certificate
 		backend     string
 		want        string
 	}{
 		{"no certificate", nil, "external", "level=WARN msg=\"the consensus plugin is not certified\""},
-		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable"},
-		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level"},
-		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability"},
-		{"from a kit without attacks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}, "external", "predates the attacks"},
+		{"for another executable", &conformance.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable"},
+		{"a low level", &conformance.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level"},
+		{"from a kit without durability checks", &conformance.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability"},
+		{"from a kit without attacks", &conformance.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}, "external", "predates the attacks"},
 		{"valid", &good, "external", "level=INFO msg=\"the consensus plugin is certified\""},
 		{"a built-in backend", nil, "etcd-raft", ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.certificate != nil {
-				if err := tt.certificate.Write(kit.CertificatePath(plugin, "my-raft")); err != nil {
+				if err := tt.certificate.Write(conformance.CertificatePath(plugin, "my-raft")); err != nil {
 					t.Fatal(err)
 				}
 			}

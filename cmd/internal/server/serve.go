@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -136,7 +136,7 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 		if n, err = node.New(cfg, opts, log); err == nil {
 			err = runNode(ctx, n, src, log)
 		}
-		again, ok := errors.AsType[*identity.RestartError](err)
+		again, ok := errors.AsType[*bootstrap.RestartError](err)
 		if !ok {
 			return nodeError(err)
 		}

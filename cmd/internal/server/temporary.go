@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/cmd/internal/scratch"
+	"github.com/quorate/quorate/cmd/internal/tempdir"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -16,7 +16,7 @@ func withDataDir(cfg configs.Config, src configs.Source, run func(configs.Config
 	if _, chosen := cfg.Origins["node/data_dir"]; chosen || src.Port == nil || *src.Port != 0 {
 		return run(cfg)
 	}
-	folder, err := scratch.Enter("quorate-dev-")
+	folder, err := tempdir.Enter("quorate-dev-")
 	if err != nil {
 		return fmt.Errorf("create a temporary data directory: %w; name a directory with --data-dir", err)
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 const (

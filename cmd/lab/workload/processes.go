@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // clockTicks is USER_HZ: the unit of times in /proc, the same on every Linux.
@@ -72,7 +72,7 @@ func usageOf(roots []int) (usages, error) {
 			case err == nil:
 				todo = append(todo, children[todo[0]]...)
 			case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ESRCH):
-				return nil, fmt.Errorf("cannot measure server process %d: %s", todo[0], failure.Reason(err))
+				return nil, fmt.Errorf("cannot measure server process %d: %s", todo[0], clienterror.Reason(err))
 			}
 		}
 		all[root] = u

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -69,7 +69,7 @@ func TestRunWithoutItsServerProcessIsRefused(t *testing.T) {
 	c.Rate, c.Duration, c.ServerPIDs = 10, time.Minute, []int{pid}
 	_, err := Produce(t.Context(), c)
 	want := fmt.Sprintf("--server-pid names no running process (%d)", pid)
-	if err == nil || !strings.Contains(failure.Reason(err), want) {
+	if err == nil || !strings.Contains(clienterror.Reason(err), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 }

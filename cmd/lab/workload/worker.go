@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // worker sends one request at a time. A connection has one worker per in-flight request.
@@ -195,7 +195,7 @@ func (w *worker) send(ctx context.Context, leader int32, parcels []parcel) (agai
 		if answer := answers(x.partition); answer == nil {
 			again = append(again, w.refused([]parcel{x}, fmt.Errorf("no answer for partition %d", x.partition))...)
 		} else if answer.ErrorCode != 0 {
-			again = append(again, w.refused([]parcel{x}, failure.OfCode(answer.ErrorCode, answer.ErrorMessage))...)
+			again = append(again, w.refused([]parcel{x}, clienterror.OfCode(answer.ErrorCode, answer.ErrorMessage))...)
 		} else {
 			done = append(done, x)
 		}

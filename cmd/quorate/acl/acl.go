@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // NewCommand returns `quorate acl`.
@@ -61,9 +61,9 @@ func readACLs(ctx context.Context, client *kgo.Client) (*acl.Set, error) {
 	}
 	resp, err := req.RequestWith(ctx, kafka.FreshestBroker(ctx, client))
 	if err != nil {
-		return nil, fmt.Errorf("list ACLs: %w", failure.Explain(err, ""))
+		return nil, fmt.Errorf("list ACLs: %w", clienterror.Explain(err, ""))
 	}
-	if err := failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, fmt.Errorf("list ACLs: %w", err)
 	}
 	all := &acl.Set{}

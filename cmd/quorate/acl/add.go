@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newAdd(conn *kafka.Connection) *cobra.Command {
@@ -108,7 +108,7 @@ func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 	}
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	if len(resp.Results) != len(bindings) {
 		return nil, fmt.Errorf("the broker returned %d results for %d rules", len(resp.Results), len(bindings))
@@ -117,7 +117,7 @@ func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 		if r.ErrorCode == 0 {
 			added = append(added, bindings[i])
 		}
-		err = cmp.Or(err, failure.ExplainCode(r.ErrorCode, r.ErrorMessage))
+		err = cmp.Or(err, clienterror.ExplainCode(r.ErrorCode, r.ErrorMessage))
 	}
 	return added, err
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // explanation is what `acl explain` shows.
@@ -73,18 +73,18 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 func readPolicy(ctx context.Context, adm *kadm.Client) (acl.Policy, error) {
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
-		return acl.Policy{}, failure.Explain(err, "")
+		return acl.Policy{}, clienterror.Explain(err, "")
 	}
 	if len(brokers) == 0 {
 		return acl.Policy{}, errors.New("no broker is running; see quorate cluster health")
 	}
 	described, err := adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
 	if err != nil {
-		return acl.Policy{}, failure.Explain(err, "")
+		return acl.Policy{}, clienterror.Explain(err, "")
 	}
 	broker, err := described.On(fmt.Sprint(brokers[0].NodeID), nil)
 	if err := cmp.Or(err, broker.Err); err != nil {
-		return acl.Policy{}, failure.Explain(err, broker.ErrMessage)
+		return acl.Policy{}, clienterror.Explain(err, broker.ErrMessage)
 	}
 	return policyOf(broker.Configs), nil
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // removal holds the flags of `acl remove`.
@@ -86,10 +86,10 @@ func deleteACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 		}
 		resp, err := req.RequestWith(ctx, client)
 		if err != nil {
-			return failure.Explain(err, "")
+			return clienterror.Explain(err, "")
 		}
 		for _, r := range resp.Results {
-			if err := failure.ExplainCode(r.ErrorCode, r.ErrorMessage); err != nil {
+			if err := clienterror.ExplainCode(r.ErrorCode, r.ErrorMessage); err != nil {
 				return err
 			}
 		}

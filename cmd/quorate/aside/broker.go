@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -28,7 +28,7 @@ func call[Req, Resp any](ctx context.Context, b broker, c adminapi.Call[Req, Res
 	defer cancel()
 	resp, err := c.Do(ctx, b, req)
 	if refusal, ok := errors.AsType[*adminapi.Refusal](err); ok {
-		return resp, failure.New(refusal.Message, err)
+		return resp, clienterror.New(refusal.Message, err)
 	}
 	return resp, err
 }

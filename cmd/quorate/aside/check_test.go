@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -98,7 +98,7 @@ type clockBroker struct {
 }
 
 func (b clockBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
-	body, err := json.Marshal(causes.View{Time: b.time})
+	body, err := json.Marshal(diagnosis.View{Time: b.time})
 	return adminapi.Response(b.code, body), err
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -16,7 +16,7 @@ import (
 type directory struct {
 	path  string
 	id    datadir.Identity
-	store *aside.Store
+	store *quarantine.Store
 }
 
 func openDirectory(path string) (directory, error) {
@@ -24,7 +24,7 @@ func openDirectory(path string) (directory, error) {
 		return directory{}, cli.Usagef("--data-dir needs a directory")
 	}
 	id, err := datadir.IdentityOf(path)
-	return directory{path, id, aside.New(disk.OS{}, path, slog.New(slog.DiscardHandler))}, err
+	return directory{path, id, quarantine.New(disk.OS{}, path, slog.New(slog.DiscardHandler))}, err
 }
 
 func (d directory) list(context.Context) ([]adminapi.Aside, error) { return d.store.List() }

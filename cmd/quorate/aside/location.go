@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -43,7 +43,7 @@ type inventory struct {
 func (inv *inventory) add(ctx context.Context, id int32, n node) {
 	found, err := n.list(ctx)
 	if err != nil {
-		inv.failed = errors.Join(inv.failed, failure.Of(fmt.Sprintf("list node %d", id), err))
+		inv.failed = errors.Join(inv.failed, clienterror.Of(fmt.Sprintf("list node %d", id), err))
 	}
 	for _, e := range found {
 		inv.entries = append(inv.entries, entry{id, e, n})
@@ -108,7 +108,7 @@ func (l *location) with(cmd *cobra.Command, f func(*inventory) error) error {
 // brokers returns the chosen brokers that are up, and warns of the others.
 func (l *location) brokers(cmd *cobra.Command) (ids []int32, err error) {
 	err = l.conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-		all, _, err := view.RegisteredBrokers(ctx, client)
+		all, _, err := adminclient.RegisteredBrokers(ctx, client)
 		for _, b := range all {
 			switch {
 			case l.node != -1 && b.ID != l.node:

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 const (
@@ -42,7 +42,7 @@ func newProducer(ctx context.Context, conn *kafka.Connection, topic string, part
 			err = topics.Error()
 		}
 		if err != nil {
-			return failure.Of("produce to "+topic, err)
+			return clienterror.Of("produce to "+topic, err)
 		}
 		if _, ok := topics[topic].Partitions[partition]; !ok {
 			return fmt.Errorf("topic %s has no partition %d; choose another with --partition", topic, partition)
@@ -90,7 +90,7 @@ func (p *producer) flush(ctx context.Context) error {
 		err = first.Err()
 	}
 	if err != nil {
-		return failure.Of("produce to "+p.topic, p.refusals.WithReason(err))
+		return clienterror.Of("produce to "+p.topic, p.refusals.WithReason(err))
 	}
 	p.acked, p.resume = p.acked+int64(len(p.round)), p.end
 	p.round, p.bytes = nil, 0

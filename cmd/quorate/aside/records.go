@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -18,7 +18,7 @@ func (e entry) eachBatch(ctx context.Context, f func(b record.Batch, start int64
 	for at := (&adminapi.Cursor{Name: e.Name}); at != nil && ctx.Err() == nil; {
 		page, err := e.on.read(ctx, e.Aside, *at)
 		if err != nil {
-			return damaged, failure.Of(fmt.Sprintf("read from node %d", e.Node), err)
+			return damaged, clienterror.Of(fmt.Sprintf("read from node %d", e.Node), err)
 		}
 		for b, err := range record.Split(page.Batches) {
 			if err == nil {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -60,7 +60,7 @@ func (inv *inventory) choose(names []string) (chosen []entry, err error) {
 func remove(cmd *cobra.Command, entries []entry) error {
 	for _, e := range entries {
 		if err := e.on.remove(cmd.Context(), e.Name); err != nil {
-			return failure.Of(fmt.Sprintf("remove %s from node %d", e.Name, e.Node), err)
+			return clienterror.Of(fmt.Sprintf("remove %s from node %d", e.Name, e.Node), err)
 		}
 		if err := output.Line(cmd.OutOrStdout(), "removed %s from node %d (%s)", e.Name, e.Node, humanize.Bytes(e.Bytes)); err != nil {
 			return err

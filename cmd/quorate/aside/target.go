@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
@@ -71,7 +71,7 @@ func (t target) now(ctx context.Context) (time.Time, error) {
 // laterTime returns the later of a broker's cluster time and this machine's. The latter stands alone if the broker is
 // Kafka's, or if the client may not describe the cluster.
 func laterTime(ctx context.Context, broker kmsg.Requestor) (time.Time, error) {
-	view, err := causes.Describe.Do(ctx, broker, struct{}{})
+	view, err := diagnosis.Describe.Do(ctx, broker, struct{}{})
 	if err != nil && !errors.Is(err, adminapi.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return time.Time{}, err
 	}
@@ -87,7 +87,7 @@ func (t target) leader(ctx context.Context) (address string, _ error) {
 		return kafka.UntilAvailable(ctx, func() error {
 			layout, err := adm.Metadata(ctx, t.topic)
 			if err != nil {
-				return failure.Explain(err, "")
+				return clienterror.Explain(err, "")
 			}
 			p, exists := layout.Topics[t.topic].Partitions[t.partition]
 			for _, b := range layout.Brokers {
@@ -96,7 +96,7 @@ func (t target) leader(ctx context.Context) (address string, _ error) {
 					return nil
 				}
 			}
-			return failure.New(fmt.Sprintf("%s-%d has no leader", t.topic, t.partition), kerr.LeaderNotAvailable)
+			return clienterror.New(fmt.Sprintf("%s-%d has no leader", t.topic, t.partition), kerr.LeaderNotAvailable)
 		})
 	})
 	return address, err

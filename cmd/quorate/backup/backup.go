@@ -17,11 +17,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/mount"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // NewCommand returns `quorate backup`.
@@ -69,7 +69,7 @@ type flags struct {
 var isURL = regexp.MustCompile(`^([\w.@+-]+:|(?i:s3)//)`)
 
 // open opens a location. With mayCreate, it makes a missing directory.
-func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*location.Location, error) {
+func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*repository.Location, error) {
 	if err := cli.RefuseEmptyFlags(cmd); err != nil {
 		return nil, err
 	}
@@ -77,12 +77,12 @@ func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*location
 	if err != nil {
 		return nil, cli.Usagef("LOCATION: %s", wording.Replace(strings.TrimPrefix(err.Error(), "tiering/url: ")))
 	}
-	if dir, ok := store.(bucket.Dir); ok && mayCreate {
+	if dir, ok := store.(objectstore.Dir); ok && mayCreate {
 		if err := prepare(string(dir)); err != nil {
 			return nil, err
 		}
 	}
-	return location.Open(cmd.Context(), store)
+	return repository.Open(cmd.Context(), store)
 }
 
 // prepare makes a missing directory, but not its parent, which may be a missing mount.
@@ -96,7 +96,7 @@ func prepare(dir string) error {
 	return nil
 }
 
-func (f *flags) storeAt(text string) (bucket.Store, error) {
+func (f *flags) storeAt(text string) (objectstore.Store, error) {
 	if isURL.MatchString(text) {
 		f.store.URL = text
 		return node.OpenStore(f.store)
@@ -108,12 +108,12 @@ func (f *flags) storeAt(text string) (bucket.Store, error) {
 	if err == nil && (dir == "" || dir == parse.Stream) {
 		err = errors.New("name a directory or s3://BUCKET/PREFIX")
 	}
-	return bucket.Dir(dir), err
+	return objectstore.Dir(dir), err
 }
 
 // connect returns the cluster, whose Conn the caller must close.
-func (f *flags) connect(cmd *cobra.Command, throttle cli.Rate) (*remote.Cluster, error) {
-	client, err := f.conn.NewClient(remote.ClientOptions()...)
+func (f *flags) connect(cmd *cobra.Command, throttle cli.Rate) (*clusterclient.Cluster, error) {
+	client, err := f.conn.NewClient(clusterclient.ClientOptions()...)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (f *flags) connect(cmd *cobra.Command, throttle cli.Rate) (*remote.Cluster,
 		client.Close()
 		return nil, f.conn.Unreachable(err)
 	}
-	c := &remote.Cluster{Conn: remote.NewConn(client), Patience: f.conn.Timeout, LongPatience: longPatience, Meter: &remote.Meter{BytesPerSecond: throttle.Bytes}}
+	c := &clusterclient.Cluster{Conn: clusterclient.NewConn(client), Patience: f.conn.Timeout, LongPatience: longPatience, Meter: &clusterclient.Meter{BytesPerSecond: throttle.Bytes}}
 	if cmd.Flags().Changed("timeout") {
 		c.LongPatience = f.conn.Timeout
 	} else {

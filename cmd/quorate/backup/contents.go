@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
-func printContents(w io.Writer, c location.Contents) error {
+func printContents(w io.Writer, c repository.Contents) error {
 	err := output.Line(w, "point %s of cluster %s, from %s", c.ID, c.Cluster, c.Time.Format(time.RFC3339))
 	table := func(rows [][]any, header ...string) {
 		if len(rows) > 0 {
@@ -28,7 +28,7 @@ func printContents(w io.Writer, c location.Contents) error {
 		}
 	}
 	addSettings("(all brokers)", c.Settings)
-	ranges := map[string][]location.Range{}
+	ranges := map[string][]repository.Range{}
 	for _, t := range c.Topics {
 		topics, ranges[t.Name] = append(topics, []any{t.Name, len(t.Ranges), t.Replicas, t.Offsets, humanize.Bytes(t.Bytes)}), t.Ranges
 		addSettings(t.Name, t.Settings)

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
 func newDrop(f *flags) *cobra.Command {
@@ -62,8 +62,8 @@ Exit codes: 0 done; 1 failed; 2 wrong usage.`,
 	return cmd
 }
 
-func drop(cmd *cobra.Command, at *location.Location, named []string, dryRun bool) ([]string, error) {
-	meter := &remote.Meter{}
+func drop(cmd *cobra.Command, at *repository.Location, named []string, dryRun bool) ([]string, error) {
+	meter := &clusterclient.Meter{}
 	stop := showProgress(cmd, meter, "read")
 	points, err := at.FindDamaged(cmd.Context(), named, func(size int) { meter.Count(cmd.Context(), size, 0) })
 	stop()
@@ -74,5 +74,5 @@ func drop(cmd *cobra.Command, at *location.Location, named []string, dryRun bool
 	for _, e := range points {
 		ids = append(ids, e.ID)
 	}
-	return ids, deleting(cmd, at, dryRun, func(ctx context.Context, lock *location.Lock) error { return at.Drop(ctx, lock, points) })
+	return ids, deleting(cmd, at, dryRun, func(ctx context.Context, lock *repository.Lock) error { return at.Drop(ctx, lock, points) })
 }

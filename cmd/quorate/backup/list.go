@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
 func newList(f *flags) *cobra.Command {
@@ -64,7 +64,7 @@ Exit codes: 0 done; 1 an object is damaged, missing or archived, or the alert ha
 	return cmd
 }
 
-func listPoints(cmd *cobra.Command, out output.Flag, at *location.Location, topic string, maxAge time.Duration) error {
+func listPoints(cmd *cobra.Command, out output.Flag, at *repository.Location, topic string, maxAge time.Duration) error {
 	report, err := at.List(cmd.Context(), topic)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func listPoints(cmd *cobra.Command, out output.Flag, at *location.Location, topi
 		cli.Warnf(cmd, "%s", wording.Replace(hazard))
 	}
 	faults, hasPoint := verdict(report), report.Newest() != nil
-	report.Points = slices.DeleteFunc(report.Points, func(p *location.Summary) bool { return topic != "" && p.Topics == 0 && !p.Damaged })
+	report.Points = slices.DeleteFunc(report.Points, func(p *repository.Summary) bool { return topic != "" && p.Topics == 0 && !p.Damaged })
 	if err := out.Show(cmd.OutOrStdout(), report, func(w io.Writer) error { return printPoints(w, report.Points) }); err != nil || !hasPoint {
 		return errors.Join(err, faults)
 	}
@@ -95,10 +95,10 @@ func listPoints(cmd *cobra.Command, out output.Flag, at *location.Location, topi
 
 // alert fails if the backup does not protect the cluster as it is now. Damage to an earlier point does not count, because the
 // alert would then stay on, and hide that backups have stopped. Archiving does, because it continues.
-func alert(r location.Report, maxAge time.Duration, now time.Time) error {
+func alert(r repository.Report, maxAge time.Duration, now time.Time) error {
 	var problems []error
 	var gaps []string
-	var newestReadable *location.Summary
+	var newestReadable *repository.Summary
 	for _, p := range r.Points {
 		if !p.Complete || p.Time.IsZero() {
 			continue
@@ -115,7 +115,7 @@ func alert(r location.Report, maxAge time.Duration, now time.Time) error {
 	if newest := r.Newest(); newest.Damaged {
 		problems = append(problems, fmt.Errorf("the newest point, %s, cannot be restored", newest.ID))
 	}
-	if slices.ContainsFunc(r.Points, func(p *location.Summary) bool { return p.Complete && p.Archived }) {
+	if slices.ContainsFunc(r.Points, func(p *repository.Summary) bool { return p.Complete && p.Archived }) {
 		problems = append(problems, errors.New("the service has archived objects of the backup; exclude the location from its lifecycle rule"))
 	}
 	return errors.Join(append(problems, listed("the backup has gaps, whose records were deleted before a point had them; back up more often, or raise the retention", gaps))...)

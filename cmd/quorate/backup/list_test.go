@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
 func TestAlert(t *testing.T) {
@@ -27,10 +27,10 @@ func TestAlert(t *testing.T) {
 		"gap good":                  {"has gaps", "orders-0"},
 		"gap good good":             nil,
 	} {
-		var r location.Report
+		var r repository.Report
 		words := strings.Fields(points)
 		for i, word := range words {
-			p := &location.Summary{Complete: word != "partial", Time: now.Add(time.Duration(i-len(words))*time.Hour + 30*time.Minute)}
+			p := &repository.Summary{Complete: word != "partial", Time: now.Add(time.Duration(i-len(words))*time.Hour + 30*time.Minute)}
 			switch word {
 			case "none":
 				continue
@@ -39,7 +39,7 @@ func TestAlert(t *testing.T) {
 			case "damaged", "archived":
 				p.Damaged, p.Archived = true, word == "archived"
 			case "gap":
-				p.Gaps = []location.Gap{{Topic: "orders"}}
+				p.Gaps = []repository.Gap{{Topic: "orders"}}
 			}
 			r.Points = append(r.Points, p)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -59,8 +59,8 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 		if err != nil {
 			return err
 		}
-		var result location.Pruned
-		err = deleting(cmd, at, dryRun, func(ctx context.Context, lock *location.Lock) (err error) {
+		var result repository.Pruned
+		err = deleting(cmd, at, dryRun, func(ctx context.Context, lock *repository.Lock) (err error) {
 			result, err = at.Prune(ctx, lock, time.Now(), time.Duration(keep.Duration))
 			return err
 		})
@@ -87,7 +87,7 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 }
 
 // deleting runs f with the location's lock, or with none for a dry run.
-func deleting(cmd *cobra.Command, at *location.Location, dryRun bool, f func(context.Context, *location.Lock) error) error {
+func deleting(cmd *cobra.Command, at *repository.Location, dryRun bool, f func(context.Context, *repository.Lock) error) error {
 	if dryRun {
 		return f(cmd.Context(), nil)
 	}

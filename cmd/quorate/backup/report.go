@@ -15,11 +15,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // wording adapts the messages of the code that backups share with tiered storage and mirrors.
@@ -38,19 +38,19 @@ func explained(f func(cmd *cobra.Command, args []string) error) func(*cobra.Comm
 		case cmd.Context().Err() != nil:
 			return cli.Exit(cli.ExitInterrupted, errors.New("interrupted; repeat the command to continue"))
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			return failure.New("not authorized: backups are for administrators, and require the Alter permission on the cluster", err)
+			return clienterror.New("not authorized: backups are for administrators, and require the Alter permission on the cluster", err)
 		default:
-			return failure.New(wording.Replace(err.Error()), err)
+			return clienterror.New(wording.Replace(err.Error()), err)
 		}
 	}
 }
 
 // showProgress prints a line to standard error whenever there is news, until stop is called.
-func showProgress(cmd *cobra.Command, meter *remote.Meter, verb string) (stop func()) {
+func showProgress(cmd *cobra.Command, meter *clusterclient.Meter, verb string) (stop func()) {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	var printer sync.WaitGroup
 	printer.Go(func() {
-		began, last := time.Now(), progressLine(remote.Progress{}, verb)
+		began, last := time.Now(), progressLine(clusterclient.Progress{}, verb)
 		for sleep.For(ctx, min(2*time.Second+time.Since(began)/20, time.Minute)) {
 			if line := progressLine(meter.Report(), verb); line != last {
 				fmt.Fprintln(cmd.ErrOrStderr(), line)
@@ -64,7 +64,7 @@ func showProgress(cmd *cobra.Command, meter *remote.Meter, verb string) (stop fu
 	}
 }
 
-func progressLine(p remote.Progress, verb string) string {
+func progressLine(p clusterclient.Progress, verb string) string {
 	line := verb + " " + humanize.Bytes(p.Bytes)
 	if p.Total > 0 {
 		line += fmt.Sprintf(", %d%% of the offsets", min(100, int(100*float64(p.Done)/float64(p.Total))))
@@ -75,7 +75,7 @@ func progressLine(p remote.Progress, verb string) string {
 	return line
 }
 
-func printPoints(w io.Writer, points []*location.Summary) error {
+func printPoints(w io.Writer, points []*repository.Summary) error {
 	var rows [][]any
 	for _, p := range points {
 		state := "complete"
@@ -105,12 +105,12 @@ func listed(heading string, items []string) error {
 }
 
 // verdict returns an error unless the location has a complete point and no fault.
-func verdict(r location.Report) error {
+func verdict(r repository.Report) error {
 	newest, remedy := r.Newest(), "'quorate backup create --full' makes a point that needs none of these objects, and 'quorate backup drop' deletes damaged points"
 	switch {
 	case newest == nil:
-		return errors.Join(location.ErrNoPoint, listed("the backup has faults", r.Faults))
-	case !slices.ContainsFunc(r.Points, func(p *location.Summary) bool { return p.Damaged }):
+		return errors.Join(repository.ErrNoPoint, listed("the backup has faults", r.Faults))
+	case !slices.ContainsFunc(r.Points, func(p *repository.Summary) bool { return p.Damaged }):
 		remedy = "the next 'quorate backup create' repairs them"
 	case !newest.Damaged:
 		remedy = "the newest point needs none of these objects, and 'quorate backup drop' deletes the damaged points"
@@ -118,7 +118,7 @@ func verdict(r location.Report) error {
 	return listed("the backup has faults; "+remedy, r.Faults)
 }
 
-func warnOfStrays(cmd *cobra.Command, r location.Report) {
+func warnOfStrays(cmd *cobra.Command, r repository.Report) {
 	const limit = 10
 	for _, name := range r.Strays[:min(len(r.Strays), limit)] {
 		cli.Warnf(cmd, "%s does not belong to this backup, and is ignored", name)

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 )
 
 func newVerify(f *flags) *cobra.Command {
@@ -30,7 +30,7 @@ Exit codes: 0 intact; 1 an object is damaged, missing or archived; 2 wrong usage
 		if err != nil {
 			return err
 		}
-		meter := &remote.Meter{}
+		meter := &clusterclient.Meter{}
 		stop := showProgress(cmd, meter, "read")
 		report, err := at.Verify(cmd.Context(), func(size int) { meter.Count(cmd.Context(), size, 0) })
 		stop()

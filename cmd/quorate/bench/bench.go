@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // NewCommand returns `quorate bench`.
@@ -98,9 +98,9 @@ func (f *runFlags) failed(ctx context.Context, err error) error {
 		return cli.Quietly(ctx, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return failure.New("the cluster at "+strings.Join(f.conn.Bootstrap, ", ")+" did not answer in time", err)
+		return clienterror.New("the cluster at "+strings.Join(f.conn.Bootstrap, ", ")+" did not answer in time", err)
 	}
-	return failure.Explain(err, "")
+	return clienterror.Explain(err, "")
 }
 
 // ping returns a readable error if no broker answers.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab/workload"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 func newConsume() *cobra.Command {
@@ -35,7 +35,7 @@ no consumer group: the partitions are distributed over the connections.`,
 				return cli.Usagef("specify when to stop: --duration 30s, or --records 1000000")
 			}
 			if err := f.conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
-				_, err := view.LookupTopics(ctx, adm, args[0])
+				_, err := adminclient.LookupTopics(ctx, adm, args[0])
 				return err
 			}); err != nil {
 				return cli.Quietly(cmd.Context(), err)

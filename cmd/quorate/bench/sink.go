@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newSink() *cobra.Command {
@@ -26,7 +26,7 @@ func newSink() *cobra.Command {
 			}
 			sink, err := workload.NewSink(at.String())
 			if err != nil {
-				return failure.New(listen+" cannot be bound: "+failure.Reason(err), err)
+				return clienterror.New(listen+" cannot be bound: "+clienterror.Reason(err), err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "sink listening on %s\n", sink.Addr())
 			return sink.Run(cmd.Context())

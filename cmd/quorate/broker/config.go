@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newConfig(conn *kafka.Connection) *cobra.Command {
@@ -141,7 +141,7 @@ func (f *configFlags) change(cmd *cobra.Command, conn *kafka.Connection, values 
 			return err
 		}
 		if err := changeBrokerSettings(ctx, client, c); err != nil {
-			return failure.Of("change the broker settings", err)
+			return clienterror.Of("change the broker settings", err)
 		}
 		c.Warn(cmd, settings.Broker)
 		if len(live) == 0 {
@@ -158,7 +158,7 @@ func (f *configFlags) change(cmd *cobra.Command, conn *kafka.Connection, values 
 		}
 		list, err := readBrokerSettings(ctx, client, live, slices.Collect(maps.Keys(values)))
 		if err != nil {
-			cli.Warnf(cmd, "the change was made, but cannot be shown: %s", failure.OneLine(err))
+			cli.Warnf(cmd, "the change was made, but cannot be shown: %s", clienterror.OneLine(err))
 		}
 		for _, r := range list {
 			if f.one && settings.OfCluster(r.Key) != nil && values[r.Key] != nil && r.Source != "broker" {
@@ -195,7 +195,7 @@ func brokerName(id int32) string { return strconv.Itoa(int(id)) }
 func (f *configFlags) liveBrokers(ctx context.Context, client *kgo.Client) ([]int32, error) {
 	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	return slices.DeleteFunc(brokers.NodeIDs(), func(id int32) bool { return f.one && id != f.broker }), nil
 }
@@ -223,7 +223,7 @@ func readBrokerSettings(ctx context.Context, client *kgo.Client, brokers []int32
 	for _, id := range brokers {
 		described, err := kafka.DescribeSettings(ctx, client.Broker(int(id)), kmsg.ConfigResourceTypeBroker, brokerName(id))
 		if err != nil {
-			errs = append(errs, failure.Of("broker "+brokerName(id), err))
+			errs = append(errs, clienterror.Of("broker "+brokerName(id), err))
 			continue
 		}
 		if err := kafka.CompleteSettings(described, kmsg.ConfigResourceTypeBroker, keys); err != nil {

@@ -7,11 +7,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/internal/mover"
+	"github.com/quorate/quorate/cmd/internal/reassignment"
 )
 
 func newDrain(conn *kafka.Connection) *cobra.Command {
-	flags, undo := &mover.Flags{}, false
+	flags, undo := &reassignment.Flags{}, false
 	cmd := &cobra.Command{
 		Use:   "drain BROKER...",
 		Short: "Move all replicas off a broker, and keep new partitions off it",
@@ -20,7 +20,7 @@ broker is unregistered. The broker may be slow, hang or be down. Nothing changes
 would remain. The command succeeds once the remaining replicas are found intact, and its last line
 is the next step.
 
-` + mover.Help,
+` + reassignment.Help,
 		Example: `  quorate broker drain 4 --dry-run
   quorate broker drain 4 --throttle 50MB
   quorate broker drain 4 --undo`,

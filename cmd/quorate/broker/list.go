@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 func newList(conn *kafka.Connection) *cobra.Command {
@@ -20,7 +20,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				list, err := view.Brokers(ctx, client)
+				list, err := adminclient.Brokers(ctx, client)
 				if err != nil {
 					return err
 				}
@@ -36,7 +36,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 	return cmd
 }
 
-func state(b view.Broker) string {
+func state(b adminclient.Broker) string {
 	state := "up"
 	if b.Fenced {
 		state = "fenced"

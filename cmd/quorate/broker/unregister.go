@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 func newUnregister(conn *kafka.Connection) *cobra.Command {
@@ -31,9 +31,9 @@ them. Its replica of the metadata log is removed separately: see quorate consens
 				req.BrokerID = id
 				resp, err := req.RequestWith(ctx, client)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
-				if err := failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
+				if err := clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
 					return fmt.Errorf("unregister broker %d: %w", id, err)
 				}
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "unregistered broker %d\n", id)

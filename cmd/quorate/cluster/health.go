@@ -13,11 +13,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/health"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 const (
@@ -146,7 +146,7 @@ func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.R
 	}
 	report, err := health.Check(ctx, client, nil)
 	if err != nil {
-		return health.Unreachable(failure.Explain(err, ""))
+		return health.Unreachable(clienterror.Explain(err, ""))
 	}
 	return report
 }
@@ -157,7 +157,7 @@ func printHealth(w io.Writer, r health.Report, brief bool) error {
 	if _, err := fmt.Fprintln(w, r.Verdict()); err != nil {
 		return err
 	}
-	if err := printCauses(w, causes.Folded(r.Causes)); err != nil {
+	if err := printCauses(w, diagnosis.Folded(r.Causes)); err != nil {
 		return err
 	}
 	if err := printRules(w, healthRows(r, brief)); err != nil {
@@ -166,7 +166,7 @@ func printHealth(w io.Writer, r health.Report, brief bool) error {
 	if r.Log == nil || len(r.Log.Observers) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", switching.DescribeObservers(r.Log.Observers))
+	_, err := fmt.Fprintf(w, "\n%s\n", backendswitch.DescribeObservers(r.Log.Observers))
 	return err
 }
 
@@ -182,7 +182,7 @@ func printRules(w io.Writer, rows [][]any) error {
 }
 
 // printCauses begins with an empty line, unless there is no cause.
-func printCauses(w io.Writer, all []causes.Cause) error {
+func printCauses(w io.Writer, all []diagnosis.Cause) error {
 	var text strings.Builder
 	for n, c := range all {
 		if n == shownProblems && len(all) > n+1 {

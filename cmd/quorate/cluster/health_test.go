@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/health"
-	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 )
 
 func TestHealthTableHasAProblemPerLine(t *testing.T) {
 	var got strings.Builder
-	log := &switching.Overview{Observers: []switching.Observer{{Broker: 4}}}
+	log := &backendswitch.Overview{Observers: []backendswitch.Observer{{Broker: 4}}}
 	err := printHealth(&got, health.Report{Log: log, Findings: []health.Finding{
 		{Rule: "min-isr", State: health.OK},
 		{Rule: "full-isr", State: health.Failed, Problems: []string{"a", "b", "c", "d", "e"}},
@@ -35,7 +35,7 @@ observers: node 4
 func TestTheCauseComesFirst(t *testing.T) {
 	var got strings.Builder
 	err := printHealth(&got, health.Report{
-		Causes:   []causes.Cause{{Text: "a disk\x1b hangs", Advice: "replace it"}},
+		Causes:   []diagnosis.Cause{{Text: "a disk\x1b hangs", Advice: "replace it"}},
 		Findings: []health.Finding{{Rule: health.NodesRule, State: health.Failed, Problems: []string{"a disk hangs"}}},
 	}, false)
 	want := `The cluster is not healthy: a node is half broken.

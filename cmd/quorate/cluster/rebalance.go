@@ -5,18 +5,18 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/internal/mover"
+	"github.com/quorate/quorate/cmd/internal/reassignment"
 )
 
 func newRebalance() *cobra.Command {
-	conn, flags := &kafka.Connection{}, &mover.Flags{}
+	conn, flags := &kafka.Connection{}, &reassignment.Flags{}
 	cmd := &cobra.Command{
 		Use:   "rebalance",
 		Short: "Spread replicas and leaders evenly over brokers and racks",
 		Long: `Spread replicas and preferred leaders evenly over brokers and racks, with few moves. Each topic
 is spread, including the internal ones. Brokers that are down or drained get nothing.
 
-` + mover.Help,
+` + reassignment.Help,
 		Example: `  quorate cluster rebalance --dry-run
   quorate cluster rebalance --throttle 50MB`,
 		Args: cli.Arguments(0, 0),

@@ -16,10 +16,10 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -96,7 +96,7 @@ type brokerScrub struct {
 
 // planScrub lists the brokers that have replicas of a topic, or all except those that are down and empty.
 func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubReport, error) {
-	registered, _, err := view.RegisteredBrokers(ctx, client)
+	registered, _, err := adminclient.RegisteredBrokers(ctx, client)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubRep
 			}
 		}
 	} else {
-		details, err := view.LookupTopics(ctx, kadm.NewClient(client), topic)
+		details, err := adminclient.LookupTopics(ctx, kadm.NewClient(client), topic)
 		if err != nil {
 			return nil, err
 		}
@@ -118,7 +118,7 @@ func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubRep
 	report := &scrubReport{}
 	for _, id := range slices.Compact(ids) {
 		b := brokerScrub{Broker: id}
-		if !slices.ContainsFunc(registered, func(b view.Broker) bool { return b.ID == id && !b.Fenced }) {
+		if !slices.ContainsFunc(registered, func(b adminclient.Broker) bool { return b.ID == id && !b.Fenced }) {
 			b.Error = "it is down"
 		}
 		report.Brokers = append(report.Brokers, b)
@@ -128,7 +128,7 @@ func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubRep
 
 // isEmpty reports whether a broker is known to have no replica.
 func isEmpty(ctx context.Context, client *kgo.Client, broker int32) bool {
-	details, err := view.LookupTopics(ctx, kadm.NewClient(client))
+	details, err := adminclient.LookupTopics(ctx, kadm.NewClient(client))
 	empty := err == nil && details.Error() == nil
 	details.EachPartition(func(p kadm.PartitionDetail) { empty = empty && !slices.Contains(p.Replicas, broker) })
 	return empty && replication.CheckAllVisible(ctx, client) == nil

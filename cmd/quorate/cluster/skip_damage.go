@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -45,7 +45,7 @@ the Alter permission on the cluster and the Delete permission on the topic.`,
 		}
 		target.Topic = args[0]
 		return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-			details, err := view.LookupTopics(ctx, kadm.NewClient(client), target.Topic)
+			details, err := adminclient.LookupTopics(ctx, kadm.NewClient(client), target.Topic)
 			if err != nil {
 				return err
 			}
@@ -75,7 +75,7 @@ func skipDamage(ctx context.Context, via brokers, replicas []int32, target admin
 	}
 	for _, id := range replicas {
 		if _, err := ask(ctx, via, id, adminapi.SkipDamage, target); err != nil {
-			return failure.Of(fmt.Sprintf("skip damage on broker %d", id), err)
+			return clienterror.Of(fmt.Sprintf("skip damage on broker %d", id), err)
 		}
 	}
 	for {
@@ -96,7 +96,7 @@ func damageIn(ctx context.Context, via brokers, replicas []int32, target adminap
 	for _, id := range replicas {
 		all, err := ask(ctx, via, id, adminapi.ListDamage, target.Topic)
 		if err != nil {
-			return nil, failure.Of(fmt.Sprintf("ask broker %d, which may have a good copy", id), err)
+			return nil, clienterror.Of(fmt.Sprintf("ask broker %d, which may have a good copy", id), err)
 		}
 		damage = append(damage, slices.DeleteFunc(all.Ranges, func(d adminapi.Damage) bool { return !d.Overlaps(target) })...)
 	}

@@ -4,26 +4,26 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 )
 
 const whatItCanDo = "What can it do?"
 
 // Abilities are what a backend says about itself, and what its certificate confirms.
 type Abilities struct {
-	Capabilities []string       `json:"capabilities"`
-	Limits       catalog.Limits `json:"limits"`
+	Capabilities []string             `json:"capabilities"`
+	Limits       plugincatalog.Limits `json:"limits"`
 	// Level is the conformance level in the certificate next to the executable, or 0 if there is no valid one.
 	Level int  `json:"conformance_level"`
 	Quick bool `json:"conformance_quick,omitempty"`
 	// Topics is the conformance kit's verdict "can carry topics".
-	Topics kit.TopicsVerdict `json:"topics"`
+	Topics conformance.TopicsVerdict `json:"topics"`
 	// NoTopics says why no records were measured on the backend. It is empty if it carries topics.
 	NoTopics string `json:"no_topics,omitempty"`
 }
 
-func abilitiesOf(p catalog.Plugin, inProcess bool) *Abilities {
+func abilitiesOf(p plugincatalog.Plugin, inProcess bool) *Abilities {
 	c := p.Conformance()
 	a := &Abilities{
 		Capabilities: p.Capabilities, Limits: p.Limits, Level: c.Certificate.Level, Quick: c.Certificate.Quick, Topics: c.Topics,
@@ -86,7 +86,7 @@ func (c Contender) builtIn() bool {
 func (c Contender) level() string {
 	switch a := c.Abilities; {
 	case a.Level > 0:
-		return kit.Certificate{Level: a.Level, Quick: a.Quick}.Grade()
+		return conformance.Certificate{Level: a.Level, Quick: a.Quick}.Grade()
 	case c.builtIn():
 		return "3 (quick), built in"
 	default:
@@ -122,7 +122,7 @@ func (c Contender) topics() string {
 		return "no"
 	case a.Topics.Earned(), a.Level == 0 && c.builtIn():
 		return "yes"
-	case a.Topics.Answer == kit.TopicsNo:
+	case a.Topics.Answer == conformance.TopicsNo:
 		return "yes, but it failed the kit"
 	default:
 		return "yes, not certified"

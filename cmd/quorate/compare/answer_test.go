@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -362,7 +362,7 @@ func TestNoTwoRowsHaveTheSameName(t *testing.T) {
 
 func TestDistanceInASavedResult(t *testing.T) {
 	r := steady(3, example)
-	r.Distance = distance.Layout{RTT: 2 * time.Millisecond}
+	r.Distance = netdelay.Layout{RTT: 2 * time.Millisecond}
 	r = saved(t, r)
 	wantAll(t, printed(t, r.PrintTable), "Measured with a round trip of 2ms between nodes.", "median, in round trips of 2ms 1.25 1.25")
 	wantAll(t, printed(t, r.PrintHTML), "in round trips: 1.50 on one, 1.50 on two, 1.50 on isr")

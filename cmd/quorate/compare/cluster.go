@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/internal/throwaway"
+	"github.com/quorate/quorate/cmd/internal/storecleanup"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -40,7 +40,7 @@ func (r *run) clusterOptions(v visit, name string) lab.Options {
 		options.WorkDir = "." // arguments and options may hold relative paths
 	}
 	if contender.onStore() {
-		options.Ended = throwaway.ClearStores
+		options.Ended = storecleanup.ClearStores
 	}
 	if contender.InProcess {
 		options.Flags = []string{"--backend-in-process"}
@@ -76,7 +76,7 @@ func startNearFirst(ctx context.Context, c *lab.Cluster) error {
 	if c.Distance.Far == 0 {
 		return c.Start(ctx)
 	}
-	far := c.Node(distance.FarNode)
+	far := c.Node(netdelay.FarNode)
 	if err := lab.StartNodes(ctx, far.Others()...); err != nil {
 		return err
 	}

@@ -19,8 +19,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/cmd/lab/distance"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/core/node/atomicfile"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -62,8 +62,8 @@ Ctrl-C keeps the finished rounds.`,
 		Args: cli.Arguments(2, maxContenders),
 	}
 	f := cmd.Flags()
-	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
-	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, distance.FarUsage)
+	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, netdelay.RTTUsage)
+	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, netdelay.FarUsage)
 	readWorkload := cfg.Workload.register(f)
 	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as its time allows")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
@@ -202,14 +202,14 @@ func printComparison(w io.Writer, r *Result, form string) error {
 }
 
 // reportFile checks the file of --html, if there is one, and returns where the other output goes.
-func reportFile(cmd *cobra.Command, path string) (*outfile.File, io.Writer, error) {
+func reportFile(cmd *cobra.Command, path string) (*atomicfile.File, io.Writer, error) {
 	if path == "" {
 		return nil, cmd.OutOrStdout(), nil
 	}
-	return cli.OutputFile(cmd, path, outfile.Public)
+	return cli.OutputFile(cmd, path, atomicfile.Public)
 }
 
-func writeReport(ctx context.Context, r *Result, file *outfile.File) error {
+func writeReport(ctx context.Context, r *Result, file *atomicfile.File) error {
 	var page strings.Builder
 	if err := r.PrintHTML(&page); err != nil {
 		return err

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/internal/scratch"
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/cmd/internal/tempdir"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -34,7 +34,7 @@ type Config struct {
 	All       bool     // the quick run was asked for by name
 	// Focused measures only the headlines. It excludes All, Full, Only and Connection.
 	Focused  bool
-	Distance distance.Layout
+	Distance netdelay.Layout
 	Workload Workload
 	// FailIfWorse, if set, is the share by which the second of two contenders may be worse than the first.
 	FailIfWorse *float64
@@ -121,7 +121,7 @@ var errOvertime = errors.New("the quick run is out of time")
 type run struct {
 	cfg      Config
 	source   Source
-	folder   *scratch.Folder // nil on an existing cluster
+	folder   *tempdir.Folder // nil on an existing cluster
 	existing *existing       // nil otherwise
 	result   *Result
 	progress *progress
@@ -191,7 +191,7 @@ func runOnThisMachine(ctx context.Context, cfg Config) (_ *Result, err error) {
 	if err != nil {
 		return nil, err
 	}
-	folder, err := scratch.Enter("quorate-compare-")
+	folder, err := tempdir.Enter("quorate-compare-")
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +245,7 @@ func (r *run) complete(ctx context.Context) (*Result, error) {
 
 // command returns the command line that repeats the run. arguments come from shownArguments.
 func command(cfg Config, arguments ...string) string {
-	words := append([]string{"quorate compare"}, catalog.ShellWords(arguments)...)
+	words := append([]string{"quorate compare"}, plugincatalog.ShellWords(arguments)...)
 	words = append(words, cfg.connectionWords...)
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {

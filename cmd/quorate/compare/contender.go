@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -33,7 +33,7 @@ type Contender struct {
 	Abilities *Abilities `json:"abilities,omitempty"`
 
 	// launch has the real arguments, variables and options, which no report may show.
-	launch  catalog.Launch
+	launch  plugincatalog.Launch
 	secrets host.Secrets
 }
 
@@ -46,7 +46,7 @@ const inProcess = ":inprocess"
 // Source provides the built-in backends, and says how plugins are started.
 type Source struct {
 	BuiltIn map[string]func() consensus.Backend
-	Flags   catalog.Flags
+	Flags   plugincatalog.Flags
 }
 
 // contenders parses command line arguments: built-in names and plugin paths, optionally followed by
@@ -83,7 +83,7 @@ func (s Source) contender(ctx context.Context, argument string) (Contender, erro
 		return Contender{}, fmt.Errorf("%s: only built-in backends run in process", spec)
 	}
 	launch.Options = backend.OverrideOptions(launch.Options, options)
-	plugin, err := catalog.Describe(ctx, launch)
+	plugin, err := plugincatalog.Describe(ctx, launch)
 	if err != nil {
 		return Contender{}, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)
 	}
@@ -140,7 +140,7 @@ func parseOptions(text string) (map[string]any, error) {
 		if !ok || name == "" {
 			return nil, errors.New("each setting after the ? must be option=value; use --options for a value with &")
 		}
-		options[name] = catalog.OptionValue(value)
+		options[name] = plugincatalog.OptionValue(value)
 	}
 	return options, nil
 }

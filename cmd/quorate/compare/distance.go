@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 )
 
 // isDelayed reports whether a measure is a latency that includes a delayed way between nodes.
@@ -35,7 +35,7 @@ func (r *Result) inRoundTrips(e Estimate) string {
 func (f Finding) roundTrips(r *Result) string {
 	unit := "in round trips"
 	if r.Distance.Far > 0 {
-		unit += fmt.Sprint(" to node ", distance.FarNode)
+		unit += fmt.Sprint(" to node ", netdelay.FarNode)
 	}
 	var each []string
 	for c, e := range f.Estimates {

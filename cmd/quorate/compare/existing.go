@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // topicPrefix begins the name of every topic on an existing cluster. The manual names it for ACLs.
@@ -85,7 +85,7 @@ func (e *existing) inspect(ctx context.Context, w Workload, contenders []Contend
 	admin := kadm.NewClient(e.client)
 	metadata, err := admin.BrokerMetadata(ctx)
 	if err != nil {
-		return nil, failure.Of("list the brokers", err)
+		return nil, clienterror.Of("list the brokers", err)
 	}
 	if n := len(metadata.Brokers); n < replicas {
 		return nil, fmt.Errorf("compare needs %d brokers, but the cluster has %d that are up", replicas, n)
@@ -93,7 +93,7 @@ func (e *existing) inspect(ctx context.Context, w Workload, contenders []Contend
 	for _, c := range contenders {
 		answers, err := admin.ValidateCreateTopics(ctx, int32(w.Partitions), replicas, topicSettings(c.Backend), e.prefix)
 		if err == nil {
-			err = failure.WithMessage(answers[e.prefix].Err, answers[e.prefix].ErrMessage)
+			err = clienterror.WithMessage(answers[e.prefix].Err, answers[e.prefix].ErrMessage)
 		}
 		if err != nil {
 			return nil, refusal("the cluster would refuse a topic on "+c.Backend, err)
@@ -111,9 +111,9 @@ func refusal(what string, err error) error {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return fmt.Errorf("%w; the login needs Create, Write, Read and Delete on the topics that begin with %s", failure.Of(what, err), topicPrefix)
+		return fmt.Errorf("%w; the login needs Create, Write, Read and Delete on the topics that begin with %s", clienterror.Of(what, err), topicPrefix)
 	}
-	return failure.Of(what, err)
+	return clienterror.Of(what, err)
 }
 
 // topicSettings keeps the cluster's defaults from favouring a mechanism, or from refusing the records.
@@ -160,7 +160,7 @@ func (e *existing) create(ctx context.Context, topic load.Replication, partition
 	if errors.Is(err, kerr.TopicAlreadyExists) { // the client has repeated the request
 		return nil
 	}
-	return failure.WithMessage(err, created.ErrMessage)
+	return clienterror.WithMessage(err, created.ErrMessage)
 }
 
 // await waits until every broker knows the topic, and the topic is on its mechanism.
@@ -188,7 +188,7 @@ func (e *existing) remove(ctx context.Context, topic string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.connection.Timeout)
 	defer cancel()
 	if err := kafka.UntilAvailable(ctx, func() error { return e.delete(ctx, topic) }); err != nil {
-		return fmt.Errorf("topic %s %w: %w; remove it with: quorate topic delete %[1]s", topic, errLeftBehind, failure.Explain(err, ""))
+		return fmt.Errorf("topic %s %w: %w; remove it with: quorate topic delete %[1]s", topic, errLeftBehind, clienterror.Explain(err, ""))
 	}
 	return e.awaitBrokers(ctx, topic, false)
 }
@@ -199,5 +199,5 @@ func (e *existing) delete(ctx context.Context, topic string) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
-	return failure.WithMessage(err, deleted.ErrMessage)
+	return clienterror.WithMessage(err, deleted.ErrMessage)
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -28,8 +28,8 @@ type group struct {
 	clients []consensus.Client
 	pids    []int // plugin pids; empty for an in-process backend
 	stops   []func() error
-	network *links.Network // nil without proxies
-	line    *distance.Line // nil without a distance
+	network *faultproxy.Network // nil without proxies
+	line    *netdelay.Line      // nil without a distance
 
 	leader   consensus.Client
 	term     uint64
@@ -43,7 +43,7 @@ type layout struct {
 	dir      string
 	members  int
 	proxies  bool
-	distance distance.Layout // implies proxies
+	distance netdelay.Layout // implies proxies
 }
 
 // startGroup starts the replicas. It does not wait for a leader.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
 // connect puts a proxy in front of each replica. A replica may dial before its pid is known, so the proxies hold
@@ -23,20 +23,20 @@ func (g *group) connect(listening map[uint64]string, inProcess bool, launched <-
 	if inProcess {
 		pids = nil
 	}
-	g.network = links.New(pids)
+	g.network = faultproxy.New(pids)
 	g.stops = append(g.stops, func() error { g.network.Close(); g.line.Stop(); return nil })
 	return g.network.Connect(listening)
 }
 
 // delay applies the layout's distance, also to a dialler that the proxies cannot identify.
 func (g *group) delay(l layout) (err error) {
-	var all []distance.Link
+	var all []netdelay.Link
 	for _, a := range replicaIDs(l.members) {
-		for b := range a { // from 0, which is links.Unknown
-			all = append(all, distance.Link{A: a, B: b, RTT: l.distance.Between(int(a), int(b))})
+		for b := range a { // from 0, which is faultproxy.Unknown
+			all = append(all, netdelay.Link{A: a, B: b, RTT: l.distance.Between(int(a), int(b))})
 		}
 	}
-	g.line, err = distance.Start(g.network, all...)
+	g.line, err = netdelay.Start(g.network, all...)
 	return err
 }
 
@@ -58,6 +58,6 @@ func (g *group) heal() { topology(func(_, _ uint64) bool { return true }).apply(
 // leadNearby moves the leadership away from the far replica, so that the luck of an election does not decide the
 // comparison. It reports whether a near replica leads.
 func (g *group) leadNearby(ctx context.Context) bool {
-	far := g.clients[distance.FarNode-1]
+	far := g.clients[netdelay.FarNode-1]
 	return g.elect(ctx) == nil && (g.leader != far || far.TransferLeadership(ctx, consensus.Metadata, 1) == nil)
 }

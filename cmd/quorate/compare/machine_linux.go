@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
 // measuresUsage reports whether usageOf works on this system.
@@ -80,7 +80,7 @@ func usageOf(plugins []int, brokers ...int) (sum usage, err error) {
 		}
 	}
 	for parents := slices.Clone(plugins); len(parents) > 0; parents = parents[1:] {
-		for _, pid := range links.Children(parents[0]) {
+		for _, pid := range faultproxy.Children(parents[0]) {
 			if sum.addProcess(pid) == nil { // a plugin's helper may end at any time
 				parents = append(parents, pid)
 			}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -94,7 +94,7 @@ func (b *testbed) cannotSlow(leader *lab.Node) string {
 	if b.ungated != nil {
 		return "this system does not allow delaying syncs: " + b.ungated.Error()
 	}
-	if how := syncgate.Bypass(b.victim.PID()); how != "" {
+	if how := fsyncpause.Bypass(b.victim.PID()); how != "" {
 		return "its syncs cannot be delayed, because it uses " + how
 	}
 	if leader == b.victim {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -41,7 +41,7 @@ type testbed struct {
 
 	controller, bystander, victim *lab.Node
 	// gate slows the victim's syncs down. If there is none, ungated says why.
-	gate     *syncgate.Gate
+	gate     *fsyncpause.Gate
 	ungated  error
 	gatedPID int // the victim's process behind the gate, or 0
 }
@@ -125,7 +125,7 @@ func (b *testbed) start(ctx context.Context) (err error) {
 
 // gateVictim restarts the victim behind a gate for its syncs, if the system allows one.
 func (b *testbed) gateVictim(ctx context.Context) error {
-	if b.gate, b.ungated = syncgate.New(); b.ungated == nil {
+	if b.gate, b.ungated = fsyncpause.New(); b.ungated == nil {
 		if err := b.victim.Stop(ctx); err != nil {
 			return err
 		}

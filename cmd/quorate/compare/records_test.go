@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 )
 
 // withRecords returns a run in which the second backend waits ten times less for a frozen follower than the other
@@ -23,7 +23,7 @@ func withRecords() *Result {
 		r.Omissions = append(r.Omissions, v.remark("records_slow", "no seccomp"))
 	}
 	r.Fallbacks = []Remark{visit{contender: 1, round: 2}.remark("records_mb", "broker 3 is behind")}
-	r.Contenders[0].Abilities = &Abilities{Capabilities: []string{"learners", "multi-group"}, Level: 3, Quick: true, Topics: kit.TopicsVerdict{Answer: kit.TopicsYes}}
+	r.Contenders[0].Abilities = &Abilities{Capabilities: []string{"learners", "multi-group"}, Level: 3, Quick: true, Topics: conformance.TopicsVerdict{Answer: conformance.TopicsYes}}
 	r.Contenders[1].Abilities = &Abilities{Capabilities: []string{"multi-group"}}
 	return r
 }

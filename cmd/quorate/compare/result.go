@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -44,7 +44,7 @@ type Result struct {
 	// Workload is the load on topics. It is zero in results of earlier versions, whose load was fixed.
 	Workload Workload `json:"workload,omitzero"`
 	// Distance is the delay that the run put between the nodes.
-	Distance distance.Layout `json:"distance,omitzero"`
+	Distance netdelay.Layout `json:"distance,omitzero"`
 	// Omissions are values that could not be measured.
 	Omissions []Remark `json:"omissions,omitempty"`
 	// Fallbacks are values that were measured while the topic had fallen back to in-sync replicas.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 )
 
 func TestTopologies(t *testing.T) {
@@ -47,7 +47,7 @@ func TestPlanTrials(t *testing.T) {
 		t.Skip("every scenario is skipped on this system")
 	}
 	limited := func(members uint32) Contender {
-		return Contender{Abilities: &Abilities{Limits: catalog.Limits{Members: members}}}
+		return Contender{Abilities: &Abilities{Limits: plugincatalog.Limits{Members: members}}}
 	}
 	r := &run{result: &Result{
 		Contenders: []Contender{limited(0), limited(3), {InProcess: true}, limited(5), limited(5)},

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 )
 
 func TestAStoreWinsNothingByItsUnmeasuredCost(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAStoreWinsNothingByItsUnmeasuredCost(t *testing.T) {
 	if remarks := strings.Join(r.notes(), "\n"); !strings.Contains(remarks, "leave out the store's own") {
 		t.Errorf("the notes are:\n%s", remarks)
 	}
-	if checkDistance(Config{Distance: distance.Layout{RTT: time.Millisecond}}, r.Contenders) == nil {
+	if checkDistance(Config{Distance: netdelay.Layout{RTT: time.Millisecond}}, r.Contenders) == nil {
 		t.Error("a distance is accepted, although it spares the store")
 	}
 }

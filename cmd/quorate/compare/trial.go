@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -52,11 +52,11 @@ func (t *trial) run(ctx context.Context) error {
 	if err := t.cut(ctx); err != nil {
 		return err
 	}
-	began, anonymous := time.Now(), t.sentBy(links.Unknown)
+	began, anonymous := time.Now(), t.sentBy(faultproxy.Unknown)
 	if !sleep.For(ctx, cutFor) {
 		return ctx.Err()
 	}
-	healed, leaked := time.Now(), t.sentBy(links.Unknown) > anonymous
+	healed, leaked := time.Now(), t.sentBy(faultproxy.Unknown) > anonymous
 	t.group.heal()
 	t.recovered = t.awaitEverywhere(ctx, healed, healLimit)
 	t.availability, t.recovery = t.timeline.between(began, healed), time.Since(healed)

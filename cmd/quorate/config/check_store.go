@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 const checkStoreFlag = "check-store"
@@ -29,13 +29,13 @@ func checkStore(cmd *cobra.Command, t configs.Tiering) error {
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), time.Minute)
 	defer cancel()
-	if err = bucket.Check(ctx, store); err == nil {
-		err = bucket.CheckLarge(ctx, store)
+	if err = objectstore.Check(ctx, store); err == nil {
+		err = objectstore.CheckLarge(ctx, store)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot use the object store: %w", err)
 	}
-	if hazard, _ := bucket.HazardOf(ctx, store); hazard.Description != "" {
+	if hazard, _ := objectstore.HazardOf(ctx, store); hazard.Description != "" {
 		return fmt.Errorf("cannot use the object store: %s", hazard.Description)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s works: wrote, read, listed and deleted an object\n", t.URL)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/node/configs"
 )
@@ -29,11 +29,11 @@ func hideVariables(env map[string]string) { maps.Copy(env, host.MaskEnvironment(
 
 // hideSecretsOf asks a backend which of its options are secret. Without an answer any may be, except the built-in ones.
 func hideSecretsOf(cmd *cobra.Command, cfg configs.Config, backend string, options map[string]any) {
-	var plugin catalog.Plugin
+	var plugin plugincatalog.Plugin
 	var shown map[string]any
 	if _, defined := cfg.Definition(backend); defined && len(options) > 0 {
 		var err error
-		if plugin, err = catalog.Describe(cmd.Context(), catalog.Configured(cfg, backend)); err != nil {
+		if plugin, err = plugincatalog.Describe(cmd.Context(), plugincatalog.Configured(cfg, backend)); err != nil {
 			cli.Warnf(cmd, "all options of %s are hidden, because only the plugin knows which are secret: %v", backend, err)
 		} else {
 			shown = plugin.Secrets.Mask(options)

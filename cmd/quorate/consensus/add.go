@@ -3,13 +3,13 @@ package consensus
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/parse"
 )
 
-func newAdd(nodes *adminclient.Nodes) *cobra.Command {
+func newAdd(nodes *adminhttp.Nodes) *cobra.Command {
 	var address string
 	var broker int32
 	cmd := &cobra.Command{

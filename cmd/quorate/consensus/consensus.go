@@ -1,17 +1,17 @@
-// Package consensus implements `quorate consensus`. Commands for a running cluster go through package adminclient,
+// Package consensus implements `quorate consensus`. Commands for a running cluster go through package adminhttp,
 // and those for a stopped node through package offline.
 package consensus
 
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
 // NewCommand returns `quorate consensus`.
 func NewCommand() *cobra.Command {
-	nodes := &adminclient.Nodes{}
+	nodes := &adminhttp.Nodes{}
 	cmd := &cobra.Command{
 		Use:   "consensus",
 		Short: "Show and change the replicas of the metadata log",
@@ -27,7 +27,7 @@ among the brokers that QUORATE_BOOTSTRAP leads to.`,
 		newExport(), newDiff(), newRecover())
 }
 
-func newSnapshot(nodes *adminclient.Nodes) *cobra.Command {
+func newSnapshot(nodes *adminhttp.Nodes) *cobra.Command {
 	return cli.Parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, inspect such files, and restore them"},
 		newSnapshotSave(nodes), newSnapshotInspect(), newSnapshotRestore())
 }

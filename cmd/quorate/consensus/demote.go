@@ -3,11 +3,11 @@ package consensus
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
-func newDemote(nodes *adminclient.Nodes) *cobra.Command {
+func newDemote(nodes *adminhttp.Nodes) *cobra.Command {
 	return &cobra.Command{
 		Use:   "demote REPLICA",
 		Short: "Demote a voter to a learner, which does not count towards the quorum",

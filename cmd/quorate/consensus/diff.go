@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
 // metadataDiff is what `consensus diff` shows.
@@ -46,11 +46,11 @@ read.`,
 	}
 	out.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		a, err := metafile.Read(args[0])
+		a, err := snapshotfile.Read(args[0])
 		if err != nil {
 			return cli.Exit(cli.ExitUsage, err)
 		}
-		b, err := metafile.Read(args[1])
+		b, err := snapshotfile.Read(args[1])
 		if err != nil {
 			return cli.Exit(cli.ExitUsage, err)
 		}
@@ -59,7 +59,7 @@ read.`,
 			found = []metadata.Difference{}
 		}
 		c := metadataDiff{A: side{args[0], a.Index, a.Term}, B: side{args[1], b.Index, b.Term}, Same: len(found) == 0, Differences: found}
-		if err := c.print(cmd.OutOrStdout(), out, metafile.Inventory(a)); err != nil || c.Same {
+		if err := c.print(cmd.OutOrStdout(), out, snapshotfile.Inventory(a)); err != nil || c.Same {
 			return err
 		}
 		return cli.Exit(cli.ExitFailure, nil)

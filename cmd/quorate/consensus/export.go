@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/core/node/atomicfile"
 )
 
 func newExport() *cobra.Command {
@@ -34,7 +34,7 @@ backends must have ended. Observers have nothing to export.`,
 		if err != nil {
 			return err
 		}
-		export, messages, err := cli.OutputFile(cmd, file, outfile.Secret)
+		export, messages, err := cli.OutputFile(cmd, file, atomicfile.Secret)
 		if err != nil {
 			return err
 		}

@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
-func changeByID(cmd *cobra.Command, nodes *adminclient.Nodes, arg, op, done string) error {
+func changeByID(cmd *cobra.Command, nodes *adminhttp.Nodes, arg, op, done string) error {
 	id, err := replicaID(arg)
 	if err != nil {
 		return err
@@ -30,7 +30,7 @@ func replicaID(arg string) (uint64, error) {
 }
 
 // changeMember makes one change to the membership that the leader currently reports.
-func changeMember(cmd *cobra.Command, nodes *adminclient.Nodes, done string, change admin.MemberChange) error {
+func changeMember(cmd *cobra.Command, nodes *adminhttp.Nodes, done string, change admin.MemberChange) error {
 	leader, err := nodes.Leader(cmd.Context())
 	if err != nil {
 		return err

@@ -3,11 +3,11 @@ package consensus
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
-func newPromote(nodes *adminclient.Nodes) *cobra.Command {
+func newPromote(nodes *adminhttp.Nodes) *cobra.Command {
 	return &cobra.Command{
 		Use:   "promote REPLICA",
 		Short: "Promote an observer, or a learner that has caught up, to a voter",

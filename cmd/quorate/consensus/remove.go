@@ -3,11 +3,11 @@ package consensus
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
-func newRemove(nodes *adminclient.Nodes) *cobra.Command {
+func newRemove(nodes *adminhttp.Nodes) *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove REPLICA",
 		Short: "Permanently remove a replica of the metadata log",

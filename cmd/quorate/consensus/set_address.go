@@ -3,13 +3,13 @@ package consensus
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/parse"
 )
 
-func newSetAddress(nodes *adminclient.Nodes) *cobra.Command {
+func newSetAddress(nodes *adminhttp.Nodes) *cobra.Command {
 	return &cobra.Command{
 		Use:   "set-address REPLICA HOST:PORT",
 		Short: "Change the address of a replica",

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
 func newSnapshotInspect() *cobra.Command {
@@ -23,7 +23,7 @@ func newSnapshotInspect() *cobra.Command {
 	}
 	out.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		found, err := metafile.InspectFile(args[0])
+		found, err := snapshotfile.InspectFile(args[0])
 		if err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func newSnapshotInspect() *cobra.Command {
 	return cmd
 }
 
-func summaryRows(i metafile.Summary) [][]any {
+func summaryRows(i snapshotfile.Summary) [][]any {
 	rows := [][]any{
 		{"cluster", i.Cluster},
 		{"written", fmt.Sprintf("%s by node %d, backend %s", i.Created.Format(time.RFC3339), i.Node, i.Backend)},

@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/metafile"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
-func newSnapshotSave(nodes *adminclient.Nodes) *cobra.Command {
+func newSnapshotSave(nodes *adminhttp.Nodes) *cobra.Command {
 	var local bool
 	out := &output.Flag{}
 	cmd := &cobra.Command{
@@ -34,7 +34,7 @@ FILE may be a pipe, or - for standard output. Nothing is written unless the snap
 	out.Register(cmd)
 	cmd.Flags().BoolVar(&local, "local", false, "save the node's local copy, even if the metadata log has no leader")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		file, messages, err := cli.OutputFile(cmd, args[0], outfile.Secret)
+		file, messages, err := cli.OutputFile(cmd, args[0], atomicfile.Secret)
 		if err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ FILE may be a pipe, or - for standard output. Nothing is written unless the snap
 		if err != nil {
 			return err
 		}
-		found, err := metafile.Inspect(args[0], content)
+		found, err := snapshotfile.Inspect(args[0], content)
 		if err != nil {
 			return fmt.Errorf("the node's snapshot was not saved to %w; try again", err)
 		}
@@ -60,7 +60,7 @@ FILE may be a pipe, or - for standard output. Nothing is written unless the snap
 
 // download returns the leader's archive, or that of the first node. It is smaller than the image that verifying it builds,
 // so it is kept in memory.
-func download(ctx context.Context, nodes *adminclient.Nodes, local bool) ([]byte, error) {
+func download(ctx context.Context, nodes *adminhttp.Nodes, local bool) ([]byte, error) {
 	address, err := nodes.First()
 	if err != nil {
 		return nil, err

@@ -9,11 +9,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 // printStatus writes the table of replicas. Below it come the backends that run beside the current one, the observers
@@ -105,13 +105,13 @@ func troubleOf(p admin.PluginStatus) (text, advice string) {
 	restarting := p.State == "backoff" || (p.State == "starting" && p.LastExit != "")
 	switch {
 	case p.StoreProblemKind == consensus.StoreLost:
-		return "finds that its store has lost entries: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblemKind)
+		return "finds that its store has lost entries: " + p.StoreProblem, diagnosis.StoreAdvice(p.StoreProblemKind)
 	case p.StoreProblem != "":
-		return "cannot use its store: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblemKind)
+		return "cannot use its store: " + p.StoreProblem, diagnosis.StoreAdvice(p.StoreProblemKind)
 	case p.KeepsFailing:
-		return "has a plugin that keeps failing: " + p.LastExit, causes.PluginAdvice(true)
+		return "has a plugin that keeps failing: " + p.LastExit, diagnosis.PluginAdvice(true)
 	case restarting:
-		return "is restarting its plugin: " + p.LastExit, causes.PluginAdvice(false)
+		return "is restarting its plugin: " + p.LastExit, diagnosis.PluginAdvice(false)
 	}
 	return "", ""
 }
@@ -124,7 +124,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 		lines = append(lines, describeMembers(best))
 	}
 	if len(best.Observers) > 0 {
-		lines = append(lines, switching.DescribeObservers(best.Observers))
+		lines = append(lines, backendswitch.DescribeObservers(best.Observers))
 	}
 	for _, o := range best.Observers {
 		if slices.ContainsFunc(best.Config.Members, func(m admin.Member) bool { return m.Broker == o.Broker }) {
@@ -136,7 +136,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 
 // refusedReloads prefers a node's own word, because the others learn of it with their heartbeats.
 func refusedReloads(statuses []admin.ConsensusStatus) []string {
-	refused := switching.RefusedReloads{}
+	refused := backendswitch.RefusedReloads{}
 	maps.Copy(refused, bestInformed(statuses).RefusedReloads)
 	for _, s := range statuses {
 		refused[s.Node] = s.RefusedReloads[s.Node]
@@ -166,5 +166,5 @@ func describeMembers(s admin.ConsensusStatus) string {
 			leader = fmt.Sprintf("node %d leads", m.Broker)
 		}
 	}
-	return fmt.Sprintf("members: %s; %s", switching.Nodes(brokers), leader)
+	return fmt.Sprintf("members: %s; %s", backendswitch.Nodes(brokers), leader)
 }

@@ -8,11 +8,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 // inLargeCluster returns a node's status in a cluster of three voters and 47 observers, which node 2 leads.
@@ -22,7 +22,7 @@ func inLargeCluster(node int32, role string) admin.ConsensusStatus {
 		if id <= 3 {
 			s.Config.Members = append(s.Config.Members, admin.Member{Replica: uint64(id), Broker: id, Role: "voter"})
 		} else {
-			s.Observers = append(s.Observers, switching.Observer{Broker: id})
+			s.Observers = append(s.Observers, backendswitch.Observer{Broker: id})
 		}
 	}
 	return s
@@ -30,8 +30,8 @@ func inLargeCluster(node int32, role string) admin.ConsensusStatus {
 
 func TestBelowTheTable(t *testing.T) {
 	stale, leader := inLargeCluster(1, "follower"), inLargeCluster(2, "leader-ready")
-	stale.Switch = switching.Status{Wishes: map[int32]string{1: "mine"}}
-	leader.Switch = switching.Status{From: "etcd-raft", To: "mine", Step: "prepare", WaitingFor: []int32{3}, GivenUp: "it said \x1b[2J"}
+	stale.Switch = backendswitch.Status{Wishes: map[int32]string{1: "mine"}}
+	leader.Switch = backendswitch.Status{From: "etcd-raft", To: "mine", Step: "prepare", WaitingFor: []int32{3}, GivenUp: "it said \x1b[2J"}
 	leader.Backends = []admin.BackendStatus{
 		{Name: "etcd-raft", Use: "current"},
 		{Name: "mine", Use: "next", Generation: 2, Role: "candidate", Plugin: admin.PluginStatus{PID: 77, State: "running"}},
@@ -67,19 +67,19 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 	}{
 		"one crash": {
 			admin.PluginStatus{State: "backoff", LastExit: "killed"},
-			"backoff", "is restarting its plugin: killed", causes.PluginAdvice(false),
+			"backoff", "is restarting its plugin: killed", diagnosis.PluginAdvice(false),
 		},
 		"a missing file": {
 			admin.PluginStatus{State: "backoff", LastExit: "no file", KeepsFailing: true},
-			"backoff (keeps failing)", "has a plugin that keeps failing: no file", causes.PluginAdvice(true),
+			"backoff (keeps failing)", "has a plugin that keeps failing: no file", diagnosis.PluginAdvice(true),
 		},
 		"a crash loop": {
 			admin.PluginStatus{State: "running", LastExit: "a bug", CrashLoop: true, KeepsFailing: true},
-			"running (crash loop)", "has a plugin that keeps failing: a bug", causes.PluginAdvice(true),
+			"running (crash loop)", "has a plugin that keeps failing: a bug", diagnosis.PluginAdvice(true),
 		},
 		"a store that is away": {
 			admin.PluginStatus{State: "running", StoreProblem: "refused"},
-			"running (store unreachable)", "cannot use its store: refused", causes.StoreAdvice(""),
+			"running (store unreachable)", "cannot use its store: refused", diagnosis.StoreAdvice(""),
 		},
 		"a store that has gone back": {
 			admin.PluginStatus{State: "running", StoreProblem: "it is empty", StoreProblemKind: consensus.StoreLost},
@@ -87,7 +87,7 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 		},
 		"a slow store": {
 			admin.PluginStatus{State: "running", StoreProblem: "late", StoreProblemKind: consensus.StoreSlow},
-			"running (store slow)", "cannot use its store: late", causes.StoreAdvice(consensus.StoreSlow),
+			"running (store slow)", "cannot use its store: late", diagnosis.StoreAdvice(consensus.StoreSlow),
 		},
 	} {
 		got := troubles([]admin.ConsensusStatus{{Node: 1, Plugin: tt.plugin}, {Node: 2, Plugin: tt.plugin}})
@@ -115,7 +115,7 @@ func TestRowsOfObservers(t *testing.T) {
 	if rows := statusRows([]admin.ConsensusStatus{leader, asked}, false); len(rows) != 2 {
 		t.Errorf("a large cluster: got %d rows, want those of the two nodes that were asked", len(rows))
 	}
-	leader.Observers = []switching.Observer{{Broker: 4, Replica: 6}, {Broker: 5, Replica: 7, Applied: 8, Fenced: true}}
+	leader.Observers = []backendswitch.Observer{{Broker: 4, Replica: 6}, {Broker: 5, Replica: 7, Applied: 8, Fenced: true}}
 	leader.Replica.CommitIndex, asked.Replica.AppliedIndex, asked.Observers = 10, 9, leader.Observers
 	got := fmt.Sprint(statusRows([]admin.ConsensusStatus{leader, asked}, false)[1:])
 	if want := "[[4 6 observer - - - 9 1 - - - - - running - - - -] [5 7 observer - - - 8 2 - - - - - fenced - - - -]]"; got != want {

@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
-func newTransferLeader(nodes *adminclient.Nodes) *cobra.Command {
+func newTransferLeader(nodes *adminhttp.Nodes) *cobra.Command {
 	var to uint64
 	cmd := &cobra.Command{
 		Use:     "transfer-leader",

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view"
 )
 
 // checkOffset refuses an --offset that may be meant as a time. It asks the cluster only about such a number.
@@ -23,15 +23,15 @@ func (f *consumeFlags) checkOffset(ctx context.Context, topics []string, at posi
 }
 
 func (f *consumeFlags) compareWithEnds(ctx context.Context, adm *kadm.Client, topics []string, offset int64) error {
-	details, err := view.LookupTopics(ctx, adm, topics...)
+	details, err := adminclient.LookupTopics(ctx, adm, topics...)
 	if err != nil {
 		return err
 	}
-	partitions, err := view.SelectPartitions(details, f.partitions)
+	partitions, err := adminclient.SelectPartitions(details, f.partitions)
 	if err != nil {
 		return err
 	}
-	ranges, err := view.ListRanges(ctx, adm, topics)
+	ranges, err := adminclient.ListRanges(ctx, adm, topics)
 	if err != nil {
 		return err
 	}

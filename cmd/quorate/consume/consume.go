@@ -18,9 +18,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 type consumeFlags struct {
@@ -137,7 +137,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 		return f.runShare(cmd, topics, at, printer)
 	}
 	plan := planner{at: at}
-	var spans map[view.PartitionID]span
+	var spans map[adminclient.PartitionID]span
 	if err := f.conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 		return kafka.UntilAvailable(ctx, func() (err error) {
 			if spans, err = f.survey(ctx, adm, topics, level, &plan); err != nil || f.group == "" {
@@ -185,45 +185,45 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 		defer followGrowth(cmd.Context(), c.client, spans)()
 	}
 	if err = c.run(cmd.Context(), cmd.OutOrStdout()); errors.Is(err, kerr.InconsistentGroupProtocol) {
-		return failure.New(err.Error()+"; if it is a share group, use --share", err)
+		return clienterror.New(err.Error()+"; if it is a share group, use --share", err)
 	}
 	return err
 }
 
 // survey completes plan, and returns what there is to read. A group that does not stop needs that only where -o applies.
-func (f *consumeFlags) survey(ctx context.Context, adm *kadm.Client, topics []string, level isolation, plan *planner) (map[view.PartitionID]span, error) {
-	details, err := view.LookupTopics(ctx, adm, topics...)
+func (f *consumeFlags) survey(ctx context.Context, adm *kadm.Client, topics []string, level isolation, plan *planner) (map[adminclient.PartitionID]span, error) {
+	details, err := adminclient.LookupTopics(ctx, adm, topics...)
 	if err != nil || f.group != "" && !f.exit && plan.at == (position{}) {
 		return nil, err
 	}
-	partitions, err := view.SelectPartitions(details, f.partitions)
+	partitions, err := adminclient.SelectPartitions(details, f.partitions)
 	if err != nil {
 		return nil, err
 	}
 	plan.selected = slices.Clone(partitions)
 	// The offsets are read in ascending order, so that they are consistent even if all of them move.
 	if f.group != "" {
-		if plan.committed, err = view.CommittedOffsets(ctx, adm, f.group); err != nil {
+		if plan.committed, err = adminclient.CommittedOffsets(ctx, adm, f.group); err != nil {
 			return nil, err
 		}
 		if known := plan.knownTopics(); !f.exit {
-			partitions = slices.DeleteFunc(partitions, func(id view.PartitionID) bool { return known[id.Topic] })
+			partitions = slices.DeleteFunc(partitions, func(id adminclient.PartitionID) bool { return known[id.Topic] })
 		}
 	}
 	if len(partitions) == 0 {
 		return nil, nil
 	}
 	if level == readCommitted && f.exit { // later, any new record would look like an open transaction
-		if plan.openEnds, err = adm.ListEndOffsets(ctx, topics...); !view.PartlyAnswered(err) {
-			return nil, failure.Explain(err, "")
+		if plan.openEnds, err = adm.ListEndOffsets(ctx, topics...); !adminclient.PartlyAnswered(err) {
+			return nil, clienterror.Explain(err, "")
 		}
 	}
 	if level == readCommitted {
-		if plan.stable, err = adm.ListCommittedOffsets(ctx, topics...); !view.PartlyAnswered(err) {
-			return nil, failure.Explain(err, "")
+		if plan.stable, err = adm.ListCommittedOffsets(ctx, topics...); !adminclient.PartlyAnswered(err) {
+			return nil, clienterror.Explain(err, "")
 		}
 	}
-	if plan.ranges, err = view.ListRanges(ctx, adm, topics); err != nil {
+	if plan.ranges, err = adminclient.ListRanges(ctx, adm, topics); err != nil {
 		return nil, err
 	}
 	return plan.spans(partitions)

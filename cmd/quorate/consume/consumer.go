@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // consumer prints records. In a group, it marks records for committing only after they are written.
@@ -110,7 +110,7 @@ func (c *consumer) noteTruncations(fetches kgo.Fetches) {
 		if !ok {
 			continue
 		}
-		id := view.PartitionID{Topic: loss.Topic, Partition: loss.Partition}
+		id := adminclient.PartitionID{Topic: loss.Topic, Partition: loss.Partition}
 		cli.Warnf(c.printer.cmd, "%v has lost records that were read up to offset %d; reading continues at offset %d", id, loss.ConsumedTo, loss.ResetTo)
 		if c.drain != nil {
 			c.drain.moveTo(id, loss.ResetTo)
@@ -158,12 +158,12 @@ func (c *consumer) leave(ctx context.Context) error {
 	var err error
 	if !c.readerGone.Load() {
 		if err = c.client.CommitMarkedOffsets(ctx); err != nil {
-			err = failure.Of("commit the offsets of group "+c.group, err)
+			err = clienterror.Of("commit the offsets of group "+c.group, err)
 		}
 	}
 	c.client.AllowRebalance()
 	if failed := c.client.LeaveGroupContext(ctx); failed != nil && err == nil {
-		err = failure.Of("leave group "+c.group, failed)
+		err = clienterror.Of("leave group "+c.group, failed)
 	}
 	return err
 }
@@ -179,9 +179,9 @@ func lost(fetches kgo.Fetches) error {
 			continue
 		}
 		if e.Topic == "" {
-			return fmt.Errorf("consume: %w", failure.Explain(e.Err, ""))
+			return fmt.Errorf("consume: %w", clienterror.Explain(e.Err, ""))
 		}
-		return fmt.Errorf("consume %s-%d: %w", e.Topic, e.Partition, failure.Explain(e.Err, ""))
+		return fmt.Errorf("consume %s-%d: %w", e.Topic, e.Partition, clienterror.Explain(e.Err, ""))
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 const (
@@ -33,13 +33,13 @@ type drain struct {
 	client     *kgo.Client // not the consumer, whose fetches would delay those of a check
 	isolation  isolation
 	group      string
-	committed  map[view.PartitionID]int64 // when the drain started
-	spans      map[view.PartitionID]span
+	committed  map[adminclient.PartitionID]int64 // when the drain started
+	spans      map[adminclient.PartitionID]span
 	unfinished int
 	progress   time.Time
 }
 
-func newDrain(client *kgo.Client, level isolation, group string, committed map[view.PartitionID]int64, spans map[view.PartitionID]span) *drain {
+func newDrain(client *kgo.Client, level isolation, group string, committed map[adminclient.PartitionID]int64, spans map[adminclient.PartitionID]span) *drain {
 	d := &drain{client: client, isolation: level, group: group, committed: committed, spans: spans, progress: time.Now()}
 	for _, s := range spans {
 		if s.next < s.end {
@@ -52,7 +52,7 @@ func newDrain(client *kgo.Client, level isolation, group string, committed map[v
 func (d *drain) done() bool { return d.unfinished == 0 }
 
 // advance notes that nothing before next is left to read in a partition.
-func (d *drain) advance(id view.PartitionID, next int64) {
+func (d *drain) advance(id adminclient.PartitionID, next int64) {
 	s := d.spans[id]
 	if s.next >= s.end || next <= s.next {
 		return
@@ -65,7 +65,7 @@ func (d *drain) advance(id view.PartitionID, next int64) {
 }
 
 // moveTo notes that the consumer continues at next, which may be before records that it has read.
-func (d *drain) moveTo(id view.PartitionID, next int64) {
+func (d *drain) moveTo(id adminclient.PartitionID, next int64) {
 	s := d.spans[id]
 	if s.next < s.end {
 		d.unfinished--
@@ -79,7 +79,7 @@ func (d *drain) moveTo(id view.PartitionID, next int64) {
 
 // read notes a record, and reports whether it is before the end.
 func (d *drain) read(r *kgo.Record) bool {
-	id := view.PartitionID{Topic: r.Topic, Partition: r.Partition}
+	id := adminclient.PartitionID{Topic: r.Topic, Partition: r.Partition}
 	d.advance(id, r.Offset+1)
 	return r.Offset < d.spans[id].end
 }
@@ -95,7 +95,7 @@ func (d *drain) check(ctx context.Context) {
 	defer cancel()
 	adm := kadm.NewClient(d.client)
 	if d.group != "" {
-		committed, _ := view.CommittedOffsets(ctx, adm, d.group)
+		committed, _ := adminclient.CommittedOffsets(ctx, adm, d.group)
 		for id, at := range committed {
 			if before, ok := d.committed[id]; !ok || at != before { // the old offset may be out of range
 				d.advance(id, at)
@@ -114,7 +114,7 @@ func (d *drain) check(ctx context.Context) {
 	starts, _ := adm.ListStartOffsets(ctx, topics...)
 	details, _ := adm.ListTopics(ctx, topics...)
 	for id := range d.spans {
-		start, err := view.ListedOffset(starts, id)
+		start, err := adminclient.ListedOffset(starts, id)
 		if err != nil {
 			continue
 		}
@@ -126,7 +126,7 @@ func (d *drain) check(ctx context.Context) {
 }
 
 // skipInvisible advances a partition to its next record, and reports whether there is one before the end.
-func (d *drain) skipInvisible(ctx context.Context, topic kadm.TopicDetail, id view.PartitionID) (found bool) {
+func (d *drain) skipInvisible(ctx context.Context, topic kadm.TopicDetail, id adminclient.PartitionID) (found bool) {
 	for s := d.spans[id]; s.next < s.end; s = d.spans[id] {
 		fetched, next := d.peek(ctx, topic, id.Partition, s.next)
 		if len(fetched.Records) > 0 {
@@ -160,7 +160,7 @@ func (d *drain) peek(ctx context.Context, topic kadm.TopicDetail, partition int3
 // have left the group. If other members remain, the offsets are theirs to commit.
 func (d *drain) commitEnds(ctx context.Context) error {
 	adm := kadm.NewClient(d.client)
-	committed, err := view.CommittedOffsets(ctx, adm, d.group)
+	committed, err := adminclient.CommittedOffsets(ctx, adm, d.group)
 	if err != nil {
 		return err
 	}
@@ -184,8 +184,8 @@ func commitIfIdle(ctx context.Context, adm *kadm.Client, group string, offsets k
 	if err == nil {
 		err = results.Error()
 	}
-	if err != nil && !failure.HasMembers(err) && !errors.Is(err, kerr.GroupIDNotFound) {
-		return failure.Of("commit the offsets of group "+group, err)
+	if err != nil && !clienterror.HasMembers(err) && !errors.Is(err, kerr.GroupIDNotFound) {
+		return clienterror.Of("commit the offsets of group "+group, err)
 	}
 	return nil
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/test/quoratetest"
 )
 
 func TestDrain(t *testing.T) {
-	d := newDrain(nil, readUncommitted, "", nil, map[view.PartitionID]span{{Topic: "a", Partition: 0}: {0, 2}, {Topic: "a", Partition: 1}: {0, 1}, {Topic: "a", Partition: 2}: {0, 5}, {Topic: "b", Partition: 0}: {3, 3}})
+	d := newDrain(nil, readUncommitted, "", nil, map[adminclient.PartitionID]span{{Topic: "a", Partition: 0}: {0, 2}, {Topic: "a", Partition: 1}: {0, 1}, {Topic: "a", Partition: 2}: {0, 5}, {Topic: "b", Partition: 0}: {3, 3}})
 	steps := []struct {
 		topic     string
 		partition int32
@@ -65,7 +65,7 @@ func TestDrainEndsWithoutRemovedRecords(t *testing.T) {
 	write("trimmed", "a", "b")
 	must(adm.DeleteRecords(ctx, kadm.Offsets{"trimmed": {0: {Topic: "trimmed", At: -1}}}))
 	write("compacted", "a", "b")
-	d := newDrain(client, readUncommitted, "", nil, map[view.PartitionID]span{{Topic: "compacted", Partition: 0}: {0, 2}, {Topic: "trimmed", Partition: 0}: {0, 2}})
+	d := newDrain(client, readUncommitted, "", nil, map[adminclient.PartitionID]span{{Topic: "compacted", Partition: 0}: {0, 2}, {Topic: "trimmed", Partition: 0}: {0, 2}})
 	d.progress = time.Time{}
 	d.check(ctx)
 	if d.done() {

@@ -10,15 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
 )
 
 // growthInterval is how often a consumer looks for added partitions.
 const growthInterval = 2 * time.Second
 
 // followGrowth makes a client without a group also read the partitions that are added to its topics, from their starts.
-func followGrowth(ctx context.Context, client *kgo.Client, spans map[view.PartitionID]span) (stop func()) {
+func followGrowth(ctx context.Context, client *kgo.Client, spans map[adminclient.PartitionID]span) (stop func()) {
 	counts := map[string]int32{}
 	for id := range spans {
 		counts[id.Topic]++

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 // position is where to begin in each partition.
@@ -49,20 +49,20 @@ type span struct{ next, end int64 }
 // planner decides what a consumer reads, given the state of the cluster when it starts.
 type planner struct {
 	at        position
-	ranges    view.LogRanges
-	stable    kadm.ListedOffsets         // the last stable offsets; nil unless only committed records are read
-	openEnds  kadm.ListedOffsets         // the high watermarks just before stable was read; nil without -e
-	committed map[view.PartitionID]int64 // of the group, if there is one
-	selected  []view.PartitionID
+	ranges    adminclient.LogRanges
+	stable    kadm.ListedOffsets                // the last stable offsets; nil unless only committed records are read
+	openEnds  kadm.ListedOffsets                // the high watermarks just before stable was read; nil without -e
+	committed map[adminclient.PartitionID]int64 // of the group, if there is one
+	selected  []adminclient.PartitionID
 }
 
-func (p planner) spans(partitions []view.PartitionID) (map[view.PartitionID]span, error) {
-	spans, known := map[view.PartitionID]span{}, p.knownTopics()
+func (p planner) spans(partitions []adminclient.PartitionID) (map[adminclient.PartitionID]span, error) {
+	spans, known := map[adminclient.PartitionID]span{}, p.knownTopics()
 	for _, id := range partitions {
 		start, highWatermark, err := p.ranges.Of(id)
 		end := highWatermark
 		if err == nil && p.stable != nil {
-			end, err = view.ListedOffset(p.stable, id)
+			end, err = adminclient.ListedOffset(p.stable, id)
 		}
 		if err != nil {
 			return nil, err
@@ -104,7 +104,7 @@ func (p planner) overridden() (n int) {
 }
 
 // heldBack returns the partitions that an open transaction ends early.
-func (p planner) heldBack() (held []view.PartitionID) {
+func (p planner) heldBack() (held []adminclient.PartitionID) {
 	for _, id := range p.selected {
 		stable, known := p.stable.Lookup(id.Topic, id.Partition)
 		if end, ok := p.openEnds.Lookup(id.Topic, id.Partition); known && ok && stable.Offset < end.Offset {
@@ -116,7 +116,7 @@ func (p planner) heldBack() (held []view.PartitionID) {
 
 // firstOffsets returns the offsets that -o has chosen for a group. Unless they are committed, the next run would choose
 // again, and skip the records that have arrived in between.
-func (p planner) firstOffsets(spans map[view.PartitionID]span) kadm.Offsets {
+func (p planner) firstOffsets(spans map[adminclient.PartitionID]span) kadm.Offsets {
 	first, known := kadm.Offsets{}, p.knownTopics()
 	for id, s := range spans {
 		if p.at != (position{}) && !known[id.Topic] {
@@ -127,7 +127,7 @@ func (p planner) firstOffsets(spans map[view.PartitionID]span) kadm.Offsets {
 }
 
 // groupAssignment tells a member where to begin in the planned partitions, if the group has no offsets for them.
-func groupAssignment(spans map[view.PartitionID]span) kgo.Opt {
+func groupAssignment(spans map[adminclient.PartitionID]span) kgo.Opt {
 	spans = maps.Clone(spans) // a drain changes them
 	return kgo.AdjustFetchOffsetsFn(func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 		for id, s := range spans {
@@ -140,7 +140,7 @@ func groupAssignment(spans map[view.PartitionID]span) kgo.Opt {
 }
 
 // assignment tells a client without a group where to begin.
-func assignment(spans map[view.PartitionID]span) kgo.Opt {
+func assignment(spans map[adminclient.PartitionID]span) kgo.Opt {
 	offsets := map[string]map[int32]kgo.Offset{}
 	for id, s := range spans {
 		if offsets[id.Topic] == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 func TestParseOffset(t *testing.T) {
@@ -55,9 +55,9 @@ func TestParseOffset(t *testing.T) {
 }
 
 func TestPlan(t *testing.T) {
-	id := view.PartitionID{Topic: "a", Partition: 0}
+	id := adminclient.PartitionID{Topic: "a", Partition: 0}
 	listed := func(offset int64) kadm.ListedOffsets { return kadm.ListedOffsets{"a": {0: {Offset: offset}}} }
-	log := view.LogRanges{Starts: listed(5), Ends: listed(20)}
+	log := adminclient.LogRanges{Starts: listed(5), Ends: listed(20)}
 	noLeader := kadm.ListedOffsets{"a": {0: {Err: kerr.LeaderNotAvailable}}}
 	tests := []struct {
 		name    string
@@ -70,15 +70,15 @@ func TestPlan(t *testing.T) {
 		{"beyond the end", planner{ranges: log, at: position{n: 99}}, span{20, 20}, ""},
 		{"before an open transaction", planner{ranges: log, stable: listed(10), at: position{true, 2}}, span{8, 10}, ""},
 		{"within an open transaction", planner{ranges: log, stable: listed(10), at: position{n: 12}}, span{12, 10}, ""},
-		{"committed", planner{ranges: log, committed: map[view.PartitionID]int64{id: 7}, at: position{fromEnd: true}}, span{7, 20}, ""},
-		{"committed before the start", planner{ranges: log, committed: map[view.PartitionID]int64{id: 2}}, span{5, 20}, ""},
-		{"committed after the end", planner{ranges: log, committed: map[view.PartitionID]int64{id: 21}}, span{5, 20}, ""},
-		{"no offset", planner{ranges: view.LogRanges{Starts: listed(5)}}, span{}, "a-0: no broker returned its offsets"},
-		{"no leader", planner{ranges: view.LogRanges{Starts: listed(5), Ends: noLeader}}, span{}, "a-0: "},
+		{"committed", planner{ranges: log, committed: map[adminclient.PartitionID]int64{id: 7}, at: position{fromEnd: true}}, span{7, 20}, ""},
+		{"committed before the start", planner{ranges: log, committed: map[adminclient.PartitionID]int64{id: 2}}, span{5, 20}, ""},
+		{"committed after the end", planner{ranges: log, committed: map[adminclient.PartitionID]int64{id: 21}}, span{5, 20}, ""},
+		{"no offset", planner{ranges: adminclient.LogRanges{Starts: listed(5)}}, span{}, "a-0: no broker returned its offsets"},
+		{"no leader", planner{ranges: adminclient.LogRanges{Starts: listed(5), Ends: noLeader}}, span{}, "a-0: "},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			spans, err := tt.planner.spans([]view.PartitionID{id})
+			spans, err := tt.planner.spans([]adminclient.PartitionID{id})
 			if (err != nil) != (tt.wantErr != "") || err != nil && !strings.HasPrefix(err.Error(), tt.wantErr) || spans[id] != tt.want {
 				t.Errorf("got %v, %v, want %v, %q", spans[id], err, tt.want, tt.wantErr)
 			}
@@ -87,8 +87,8 @@ func TestPlan(t *testing.T) {
 }
 
 func TestOverriddenOffsetsAreCounted(t *testing.T) {
-	read := view.PartitionID{Topic: "known"}
-	p := planner{committed: map[view.PartitionID]int64{read: 3}, selected: []view.PartitionID{read, {Topic: "known", Partition: 1}, {Topic: "new"}}}
+	read := adminclient.PartitionID{Topic: "known"}
+	p := planner{committed: map[adminclient.PartitionID]int64{read: 3}, selected: []adminclient.PartitionID{read, {Topic: "known", Partition: 1}, {Topic: "new"}}}
 	for at, want := range map[position]int{{}: 0, {fromEnd: true}: 1} {
 		if p.at = at; p.overridden() != want {
 			t.Errorf("at %+v: got %d, want %d", at, p.overridden(), want)

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/adminclient/records"
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // printFlags say which records are printed, and how.

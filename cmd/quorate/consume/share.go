@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/adminclient"
 )
 
 // checkShare refuses the flags that a member of a share group cannot follow.
@@ -36,7 +36,7 @@ func (f *consumeFlags) checkShare(cmd *cobra.Command) error {
 
 // runShare consumes as a member of a share group.
 func (f *consumeFlags) runShare(cmd *cobra.Command, topics []string, at position, printer *printer) error {
-	start := &shareStart{cmd: cmd, group: view.GroupRef{Name: f.share, Share: true}, topics: topics, at: at}
+	start := &shareStart{cmd: cmd, group: adminclient.GroupRef{Name: f.share, Share: true}, topics: topics, at: at}
 	if err := f.conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 		return kafka.UntilAvailable(ctx, func() error { return start.prepare(ctx, client) })
 	}); err != nil {
@@ -68,20 +68,20 @@ func (f *consumeFlags) runShare(cmd *cobra.Command, topics []string, at position
 // would begin at the end, where this command otherwise begins at the start.
 type shareStart struct {
 	cmd    *cobra.Command
-	group  view.GroupRef
+	group  adminclient.GroupRef
 	topics []string
 	at     position
 
-	ends map[view.PartitionID]int64 // of the partitions with records; set by prepare
+	ends map[adminclient.PartitionID]int64 // of the partitions with records; set by prepare
 }
 
 func (s *shareStart) prepare(ctx context.Context, client *kgo.Client) error {
 	adm, asked := kadm.NewClient(client), s.cmd.Flags().Changed("offset")
-	details, err := view.LookupTopics(ctx, adm, s.topics...)
+	details, err := adminclient.LookupTopics(ctx, adm, s.topics...)
 	if err != nil {
 		return err
 	}
-	if _, err := view.ResolveGroup(ctx, adm, s.group.Name, true); err != nil {
+	if _, err := adminclient.ResolveGroup(ctx, adm, s.group.Name, true); err != nil {
 		return err
 	}
 	plan, err := s.plan(ctx, adm, details)
@@ -103,7 +103,7 @@ func (s *shareStart) prepare(ctx context.Context, client *kgo.Client) error {
 		}
 		return nil
 	}
-	if _, err = view.CommitReset(ctx, adm, s.group, plan); !errors.Is(err, kerr.NonEmptyGroup) {
+	if _, err = adminclient.CommitReset(ctx, adm, s.group, plan); !errors.Is(err, kerr.NonEmptyGroup) {
 		return err
 	}
 	// A member that started at the same time has usually done the same.
@@ -114,13 +114,13 @@ func (s *shareStart) prepare(ctx context.Context, client *kgo.Client) error {
 }
 
 // plan returns the offset that the flags ask for in each partition.
-func (s *shareStart) plan(ctx context.Context, adm *kadm.Client, details kadm.TopicDetails) (plan []view.ResetOffset, err error) {
-	partitions, selectErr := view.SelectPartitions(details, nil)
-	ranges, err := view.ListRanges(ctx, adm, s.topics)
+func (s *shareStart) plan(ctx context.Context, adm *kadm.Client, details kadm.TopicDetails) (plan []adminclient.ResetOffset, err error) {
+	partitions, selectErr := adminclient.SelectPartitions(details, nil)
+	ranges, err := adminclient.ListRanges(ctx, adm, s.topics)
 	if err := cmp.Or(selectErr, err); err != nil {
 		return nil, err
 	}
-	s.ends = map[view.PartitionID]int64{}
+	s.ends = map[adminclient.PartitionID]int64{}
 	for _, id := range partitions {
 		start, end, err := ranges.Of(id)
 		if err != nil {
@@ -129,25 +129,25 @@ func (s *shareStart) plan(ctx context.Context, adm *kadm.Client, details kadm.To
 		if end > start {
 			s.ends[id] = end
 		}
-		plan = append(plan, view.ResetOffset{Topic: id.Topic, Partition: id.Partition, Offset: s.at.in(start, end)})
+		plan = append(plan, adminclient.ResetOffset{Topic: id.Topic, Partition: id.Partition, Offset: s.at.in(start, end)})
 	}
 	return plan, nil
 }
 
 // unread returns the part of a plan for which the group has no start offsets.
-func (s *shareStart) unread(ctx context.Context, adm *kadm.Client, plan []view.ResetOffset) ([]view.ResetOffset, error) {
+func (s *shareStart) unread(ctx context.Context, adm *kadm.Client, plan []adminclient.ResetOffset) ([]adminclient.ResetOffset, error) {
 	starts, err := s.group.Offsets(ctx, adm)
-	return slices.DeleteFunc(plan, func(o view.ResetOffset) bool {
-		_, read := starts[view.PartitionID{Topic: o.Topic, Partition: o.Partition}]
+	return slices.DeleteFunc(plan, func(o adminclient.ResetOffset) bool {
+		_, read := starts[adminclient.PartitionID{Topic: o.Topic, Partition: o.Partition}]
 		return read
 	}), err
 }
 
 // groupDecides reports whether the group has its own share.auto.offset.reset, or may have one that the user cannot see.
 func groupDecides(ctx context.Context, client *kgo.Client, group string) (bool, error) {
-	settings, err := view.GroupSettings(ctx, client, group)
+	settings, err := adminclient.GroupSettings(ctx, client, group)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return true, nil
 	}
-	return slices.ContainsFunc(settings, func(s view.GroupSetting) bool { return s.Key == "share.auto.offset.reset" && s.Own() }), err
+	return slices.ContainsFunc(settings, func(s adminclient.GroupSetting) bool { return s.Key == "share.auto.offset.reset" && s.Own() }), err
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // The member epochs with a meaning of their own.
@@ -57,7 +57,7 @@ func (m *shareMember) during(ctx context.Context, work func(context.Context) err
 
 	m.epoch = epochToLeave
 	if _, failed := m.heartbeat(ctx); failed != nil && !isForgotten(failed) {
-		return cmp.Or(err, failure.Of("leave group "+m.group, failed))
+		return cmp.Or(err, clienterror.Of("leave group "+m.group, failed))
 	}
 	return err
 }
@@ -81,7 +81,7 @@ func (m *shareMember) stay(ctx context.Context) (time.Duration, error) {
 		if isForgotten(err) && m.epoch != epochToJoin {
 			m.epoch = epochToJoin
 		} else if fatal(ctx, err) != nil {
-			return 0, failure.Of("join group "+m.group, err)
+			return 0, clienterror.Of("join group "+m.group, err)
 		}
 		return idleRound, nil
 	}
@@ -102,7 +102,7 @@ func (m *shareMember) heartbeat(ctx context.Context) (*kmsg.ShareGroupHeartbeatR
 	if err != nil {
 		return nil, err
 	}
-	return resp, failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	return resp, clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // isForgotten reports whether the group no longer has the member.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // shareRoutes keeps a session with each leader of a member's partitions.
@@ -36,10 +36,10 @@ func (r *shareRoutes) checkTopic(name string, t *kmsg.MetadataResponseTopic) err
 	if err := kerr.ErrorForCode(t.ErrorCode); isTransient(err) {
 		return nil
 	} else if err != nil {
-		return failure.Of("consume "+name, err)
+		return clienterror.Of("consume "+name, err)
 	}
 	if r.ids[name] = cmp.Or(r.ids[name], t.TopicID); r.ids[name] != t.TopicID {
-		return failure.New("consume "+name+": the topic was deleted and created again", kerr.UnknownTopicID)
+		return clienterror.New("consume "+name+": the topic was deleted and created again", kerr.UnknownTopicID)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (r *shareRoutes) sessions(ctx context.Context) ([]*shareSession, error) {
 	}
 	resp, err := req.RequestWith(ctx, r.member.client)
 	if err != nil {
-		return r.open, fatal(ctx, failure.Of("consume", err))
+		return r.open, fatal(ctx, clienterror.Of("consume", err))
 	}
 	r.assigned, r.routed, r.complete = assigned, time.Now(), true
 	leaders := map[int32]*shareSession{}
@@ -148,8 +148,8 @@ func (s *shareSession) fetch(ctx context.Context, limit int, wait time.Duration)
 		_ = s.advance(err)
 		return nil, nil // the broker is down, or no longer in the cluster
 	}
-	if err := s.advance(failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)); err != nil && !isTransient(err) && !isSessionLost(err) {
-		return nil, failure.Of("consume", err)
+	if err := s.advance(clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)); err != nil && !isTransient(err) && !isSessionLost(err) {
+		return nil, clienterror.Of("consume", err)
 	}
 	s.lock = time.Duration(resp.AcquisitionLockTimeoutMillis) * time.Millisecond
 	for _, t := range resp.Topics {
@@ -160,7 +160,7 @@ func (s *shareSession) fetch(ctx context.Context, limit int, wait time.Duration)
 			case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID), err != nil && isTransient(err) && len(p.AcquiredRecords) == 0:
 				s.failed = true // the metadata tells a deleted topic from a broker that is behind
 			case err != nil:
-				final = failure.Of(fmt.Sprintf("consume %s-%d", name, p.Partition), err)
+				final = clienterror.Of(fmt.Sprintf("consume %s-%d", name, p.Partition), err)
 			case len(d.acquired) > 0:
 				held = append(held, d)
 			}
@@ -186,7 +186,7 @@ func (s *shareSession) advance(err error) error {
 func decode(id [16]byte, topic string, p kmsg.ShareFetchResponseTopicPartition) (delivery, error) {
 	d := delivery{topic: id, partition: p.Partition, acquired: p.AcquiredRecords}
 	if p.ErrorCode != 0 || len(d.acquired) == 0 {
-		return d, failure.ExplainCode(p.ErrorCode, p.ErrorMessage)
+		return d, clienterror.ExplainCode(p.ErrorCode, p.ErrorMessage)
 	}
 	opts := kgo.ProcessFetchPartitionOpts{Offset: d.acquired[0].FirstOffset, Topic: topic, Partition: p.Partition}
 	fetched, _ := kgo.ProcessFetchPartition(opts, &kmsg.FetchResponseTopicPartition{Partition: p.Partition, RecordBatches: p.Records}, kgo.DefaultDecompressor(), nil)
@@ -242,10 +242,10 @@ func (s *shareSession) acknowledge(ctx context.Context, held []delivery, ack int
 	if err != nil {
 		return s.advance(err)
 	}
-	err = s.advance(failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage))
+	err = s.advance(clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage))
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, failure.ExplainCode(p.ErrorCode, p.ErrorMessage))
+			err = cmp.Or(err, clienterror.ExplainCode(p.ErrorCode, p.ErrorMessage))
 		}
 	}
 	return err

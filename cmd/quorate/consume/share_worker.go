@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 const (
@@ -31,8 +31,8 @@ type worker struct {
 	cmd     *cobra.Command
 	member  *shareMember
 	printer *printer
-	limit   int                        // 0 without -n
-	ends    map[view.PartitionID]int64 // nil without -e
+	limit   int                               // 0 without -n
+	ends    map[adminclient.PartitionID]int64 // nil without -e
 
 	printed int
 	checked time.Time // when the group's offsets were last compared with ends
@@ -89,7 +89,7 @@ func (w *worker) exchange(ctx context.Context, s *shareSession, wait time.Durati
 		return err // the end of the session releases the records
 	}
 	if err := s.acknowledge(ctx, held, ackAccept); err != nil {
-		cli.Warnf(w.cmd, "some printed records may be delivered again: %v", failure.Of("accept them", err))
+		cli.Warnf(w.cmd, "some printed records may be delivered again: %v", clienterror.Of("accept them", err))
 	}
 	return failed
 }
@@ -118,7 +118,7 @@ func (w *worker) drained(ctx context.Context, idle bool) (bool, error) {
 		return false, nil
 	}
 	w.checked = time.Now()
-	starts, err := view.GroupRef{Name: w.member.group, Share: true}.Offsets(ctx, kadm.NewClient(w.member.client))
+	starts, err := adminclient.GroupRef{Name: w.member.group, Share: true}.Offsets(ctx, kadm.NewClient(w.member.client))
 	if err != nil {
 		return false, fatal(ctx, err)
 	}
@@ -132,7 +132,7 @@ func (w *worker) drained(ctx context.Context, idle bool) (bool, error) {
 
 // fatal returns err unless waiting may resolve it, or ctx has ended.
 func fatal(ctx context.Context, err error) error {
-	if ctx.Err() != nil || isTransient(err) || failure.IsUnavailable(err) {
+	if ctx.Err() != nil || isTransient(err) || clienterror.IsUnavailable(err) {
 		return nil //nolint:nilerr // the caller tries again, or stops
 	}
 	return err

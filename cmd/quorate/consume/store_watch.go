@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -63,7 +63,7 @@ func failingTiers(ctx context.Context, client *kgo.Client, topics []string) (tie
 		for id, p := range details[topic].Partitions {
 			leaders[id] = p.Leader
 		}
-		all, err := view.AskTiered(ctx, topic, leaders, func(id int) kmsg.Requestor { return client.Broker(id) })
+		all, err := adminclient.AskTiered(ctx, topic, leaders, func(id int) kmsg.Requestor { return client.Broker(id) })
 		if err != nil || len(all) > 0 {
 			tiered = append(tiered, topic)
 		}
@@ -75,7 +75,7 @@ func failingTiers(ctx context.Context, client *kgo.Client, topics []string) (tie
 // blocks returns an error if a drain needs records from a store that fails.
 func (w *storeWatch) blocks(d *drain) error {
 	for _, p := range *w.failing.Load() {
-		if s := d.spans[view.PartitionID{Topic: p.Topic, Partition: p.Partition}]; s.next < min(s.end, p.LocalStart) {
+		if s := d.spans[adminclient.PartitionID{Topic: p.Topic, Partition: p.Partition}]; s.next < min(s.end, p.LocalStart) {
 			return fmt.Errorf("consume %s-%d: cannot read offset %d from the object store: %s", p.Topic, p.Partition, s.next, cli.Printable(p.Error))
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/parse"
 )
@@ -30,10 +30,10 @@ type Plugin struct {
 
 // backend is a consensus backend that the demo's nodes can run.
 type backend struct {
-	name   string         // in the config files
-	plugin Plugin         // as the user named it; zero for a built-in backend
-	path   string         // what the nodes start: a copy of the plugin, if possible; empty for a built-in backend
-	launch catalog.Launch // zero for a built-in backend
+	name   string               // in the config files
+	plugin Plugin               // as the user named it; zero for a built-in backend
+	path   string               // what the nodes start: a copy of the plugin, if possible; empty for a built-in backend
+	launch plugincatalog.Launch // zero for a built-in backend
 }
 
 func (b backend) section() lab.Section {

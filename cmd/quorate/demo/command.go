@@ -10,10 +10,10 @@ import (
 	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 	"github.com/quorate/quorate/consensus"
 )
 
@@ -44,8 +44,8 @@ line.`,
 	}
 	cmd.Flags().StringVar(&cfg.Backend, "backend", Backends[0], "the consensus backend at the start: "+strings.Join(Backends, ", ")+", or the path of a plugin")
 	cmd.Flags().StringVar(&cfg.Replication, "replication", lab.ISR, "what replicates the topic at the start: isr (in-sync replicas), or a backend as in --backend")
-	cli.DurationVar(cmd.Flags(), &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
-	cli.DurationVar(cmd.Flags(), &cfg.Distance.Far, "far", 0, distance.FarUsage)
+	cli.DurationVar(cmd.Flags(), &cfg.Distance.RTT, "rtt", 0, netdelay.RTTUsage)
+	cli.DurationVar(cmd.Flags(), &cfg.Distance.Far, "far", 0, netdelay.FarUsage)
 	cfg.Flags.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cfg.Distance.CheckFlags(); err != nil {
@@ -70,9 +70,9 @@ line.`,
 	return cmd
 }
 
-func describePlugin(ctx context.Context, launch catalog.Launch) (Plugin, error) {
-	d, err := catalog.Describe(ctx, launch)
-	if err == nil && d.Source == catalog.BuiltIn {
+func describePlugin(ctx context.Context, launch plugincatalog.Launch) (Plugin, error) {
+	d, err := plugincatalog.Describe(ctx, launch)
+	if err == nil && d.Source == plugincatalog.BuiltIn {
 		err = cli.Usagef("%s does not replicate; the demo runs on %s, or on a plugin", d.Name, strings.Join(Backends, " or "))
 	}
 	return Plugin{

@@ -12,11 +12,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
-	"github.com/quorate/quorate/cmd/internal/scratch"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/cmd/internal/tempdir"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/netdelay"
 )
 
 // Backends lists the backends that a demo can run on and switch between.
@@ -28,11 +28,11 @@ type Config struct {
 	Backend string // one of Backends, or the path of a plugin
 	// Replication is what replicates the topic: like Backend, or lab.ISR. Empty means lab.ISR.
 	Replication string
-	Distance    distance.Layout
+	Distance    netdelay.Layout
 	// Flags say how plugins are started.
-	Flags catalog.Flags
+	Flags plugincatalog.Flags
 	// Describe starts a plugin to ask for its description.
-	Describe func(ctx context.Context, launch catalog.Launch) (Plugin, error)
+	Describe func(ctx context.Context, launch plugincatalog.Launch) (Plugin, error)
 	In       io.Reader
 	Out      io.Writer
 	Terminal bool // In and Out are a terminal: the view is redrawn in place
@@ -69,7 +69,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	folder, err := scratch.Enter("quorate-demo-")
+	folder, err := tempdir.Enter("quorate-demo-")
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	return err
 }
 
-func startCluster(ctx context.Context, cfg Config, first, carrier backend, folder *scratch.Folder, ended func(*lab.Cluster) error) (*cluster, error) {
+func startCluster(ctx context.Context, cfg Config, first, carrier backend, folder *tempdir.Folder, ended func(*lab.Cluster) error) (*cluster, error) {
 	sections := map[string]lab.Section{}
 	for _, b := range []*backend{&first, &carrier} {
 		var err error

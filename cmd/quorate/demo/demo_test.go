@@ -14,7 +14,7 @@ import (
 	"charm.land/bubbles/v2/textinput"
 	tea "charm.land/bubbletea/v2"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 )
 
 func TestCommandsWaitForTheRunningOne(t *testing.T) {
@@ -63,7 +63,7 @@ func TestSwitchTakesAPathAsTyped(t *testing.T) {
 	t.Setenv("HOME", "/home/me")
 	var described []string
 	c := &cluster{backend: backend{name: "etcd-raft"}}
-	c.cfg.Describe = func(_ context.Context, l catalog.Launch) (Plugin, error) {
+	c.cfg.Describe = func(_ context.Context, l plugincatalog.Launch) (Plugin, error) {
 		described = append(described, l.Backend)
 		return Plugin{Name: "mine", Path: l.Backend, MaxMembers: 1}, nil
 	}
@@ -86,7 +86,7 @@ func TestSwitchTakesAPathAsTyped(t *testing.T) {
 // Every move here is refused before it touches a node.
 func TestReplicateRefuses(t *testing.T) {
 	c := &cluster{carrier: backend{name: "isr"}}
-	c.cfg.Describe = func(_ context.Context, l catalog.Launch) (Plugin, error) {
+	c.cfg.Describe = func(_ context.Context, l plugincatalog.Launch) (Plugin, error) {
 		return Plugin{Name: "mine", Path: l.Backend, UnfitForTopics: "it has one group"}, nil
 	}
 	for line, want := range map[string]string{
@@ -106,7 +106,7 @@ func TestNodesRunACopyIfItStarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, failure := range []error{nil, os.ErrNotExist} {
-		cfg := Config{Describe: func(context.Context, catalog.Launch) (Plugin, error) { return Plugin{}, failure }}
+		cfg := Config{Describe: func(context.Context, plugincatalog.Launch) (Plugin, error) { return Plugin{}, failure }}
 		b, err := pluginBackend(Plugin{Name: "mine", Path: original, SHA256: "1"}).copiedTo(t.Context(), cfg, t.TempDir())
 		if err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient/replication"
 )
 
 // replicateWith does what an operator would: it gives the nodes the backend, and changes the topic's setting.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 // blockedTimeout is how long a switch may be held up. The nodes need a moment to check the backend and to tell the
@@ -156,10 +156,10 @@ type switchWatch struct {
 func (w *switchWatch) see(s admin.ConsensusStatus, now time.Time) (over bool, failure string) {
 	reached, done := s.Switch.StepNumber(), s.Name == w.to && s.Switch.Step == "" && len(s.Backends) == 1
 	if done {
-		reached = len(switching.Steps)
+		reached = len(backendswitch.Steps)
 	}
 	for ; w.shown < reached; w.shown++ {
-		w.show(switching.Status{Step: switching.Steps[w.shown].Name}.Progress())
+		w.show(backendswitch.Status{Step: backendswitch.Steps[w.shown].Name}.Progress())
 	}
 	switch {
 	case s.Switch.Failures > w.failures && s.Switch.GivenUp != "":

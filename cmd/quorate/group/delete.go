@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 func newDelete(conn *kafka.Connection) *cobra.Command {
@@ -21,11 +21,11 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				deleted, err := adm.DeleteGroups(ctx, cli.Unique(names)...)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
 				return cli.EachName(names, func(name string) error {
 					if g := deleted[name]; g.Err != nil {
-						return failure.Of("delete group "+name, failure.WithMessage(g.Err, g.ErrMessage))
+						return clienterror.Of("delete group "+name, clienterror.WithMessage(g.Err, g.ErrMessage))
 					}
 					return output.Line(cmd.OutOrStdout(), "deleted %s", name)
 				})

@@ -16,13 +16,13 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
 )
 
 // describedGroup is what `group describe` shows.
 type describedGroup struct {
-	view.Group
+	adminclient.Group
 	Configs map[string]string `json:"configs,omitempty"` // those that are set on the group
 	// DeadLetterTopic is empty unless a share group has one, and the client may describe its settings.
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
@@ -46,13 +46,13 @@ records after the start offset that are finished.`,
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				d := describedGroup{Configs: map[string]string{}}
 				if err := kafka.UntilAvailable(ctx, func() (err error) {
-					d.Group, err = view.DescribeGroup(ctx, client, args[0])
+					d.Group, err = adminclient.DescribeGroup(ctx, client, args[0])
 					return err
 				}); err != nil {
 					return err
 				}
 				// Settings take a permission of their own, and Kafka before 4.0 refuses the question.
-				settings, err := view.GroupSettings(ctx, client, args[0])
+				settings, err := adminclient.GroupSettings(ctx, client, args[0])
 				if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.InvalidRequest) {
 					cli.Warnf(cmd, "%v", err)
 				}
@@ -62,7 +62,7 @@ records after the start offset that are finished.`,
 					}
 				}
 				if d.IsShare() {
-					d.DeadLetterTopic = view.DeadLetterTopic(settings)
+					d.DeadLetterTopic = adminclient.DeadLetterTopic(settings)
 				}
 				return out.Show(cmd.OutOrStdout(), d, d.print)
 			})
@@ -95,7 +95,7 @@ func (d describedGroup) print(w io.Writer) error {
 	return output.Table(w, []string{"member", "client", "host", "partitions"}, memberRows(d.ShareMembers))
 }
 
-func memberRows(members []view.ShareMember) (rows [][]any) {
+func memberRows(members []adminclient.ShareMember) (rows [][]any) {
 	for _, m := range members {
 		var topics []string
 		for _, topic := range slices.Sorted(maps.Keys(m.Partitions)) {

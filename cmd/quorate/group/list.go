@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 func newList(conn *kafka.Connection) *cobra.Command {
@@ -33,11 +33,11 @@ number of records that it has not finished.`,
 					groups, err = kadm.NewClient(client).ListGroups(ctx)
 					return err
 				}); err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
-				list, err := view.SummarizeGroups(ctx, client, groups)
+				list, err := adminclient.SummarizeGroups(ctx, client, groups)
 				if err != nil {
-					cli.Warnf(cmd, "the lag is unknown: %v", failure.Explain(err, ""))
+					cli.Warnf(cmd, "the lag is unknown: %v", clienterror.Explain(err, ""))
 				}
 				var rows [][]any
 				for _, g := range list {

@@ -15,11 +15,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/offsetreset"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/resets"
 )
 
 // resetFlags holds the flags of `group reset`.
@@ -58,7 +58,7 @@ every record from there on, even those that it had finished.`,
 			if args[0] == "" || len(r.topics) == 0 || r.to == "" {
 				return cli.Usagef("group reset needs a group, --topic and --to; see %s --help", cmd.CommandPath())
 			}
-			target, err := view.ParseResetTarget(r.to, time.Now())
+			target, err := adminclient.ParseResetTarget(r.to, time.Now())
 			if err != nil {
 				return cli.Usagef("--to %w", err)
 			}
@@ -80,19 +80,19 @@ every record from there on, even those that it had finished.`,
 	return cmd
 }
 
-func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, name string, target view.ResetTarget) error {
+func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, name string, target adminclient.ResetTarget) error {
 	adm := kadm.NewClient(client)
-	var group view.GroupRef
-	var list []view.ResetOffset
-	var mirroring resets.Mirroring
+	var group adminclient.GroupRef
+	var list []adminclient.ResetOffset
+	var mirroring offsetreset.Mirroring
 	err := kafka.UntilAvailable(ctx, func() (err error) {
-		if group, err = view.ResolveGroup(ctx, adm, name, r.share); err != nil {
+		if group, err = adminclient.ResolveGroup(ctx, adm, name, r.share); err != nil {
 			return err
 		}
-		if list, err = view.PlanReset(ctx, client, group, r.topics, r.partitions, target); err != nil {
+		if list, err = adminclient.PlanReset(ctx, client, group, r.topics, r.partitions, target); err != nil {
 			return err
 		}
-		mirroring, err = resets.AskMirrors(ctx, client, name, list)
+		mirroring, err = offsetreset.AskMirrors(ctx, client, name, list)
 		return err
 	})
 	if parse.IsAmbiguous(err) {
@@ -105,7 +105,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 		cli.Warnf(cmd, "%s", warning)
 	}
 	if !r.dryRun {
-		if list, err = view.CommitReset(ctx, adm, group, list); len(list) == 0 {
+		if list, err = adminclient.CommitReset(ctx, adm, group, list); len(list) == 0 {
 			return err
 		}
 	}
@@ -126,14 +126,14 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	}
 	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), counted, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
 	if r.dryRun && r.out.Format == "table" {
-		explainDryRun(cmd.ErrOrStderr(), target, resets.Count(ctx, client, records.NewDecoder(), list))
+		explainDryRun(cmd.ErrOrStderr(), target, offsetreset.Count(ctx, client, records.NewDecoder(), list))
 	}
 	return err
 }
 
 // countedOffset is a row in JSON or YAML.
 type countedOffset struct {
-	view.ResetOffset
+	adminclient.ResetOffset
 	SkippedRecords  int64 `json:"skipped_records"`
 	RepeatedRecords int64 `json:"repeated_records"`
 	// RecordsEstimated is set if either count is only an upper bound.
@@ -142,19 +142,19 @@ type countedOffset struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-func countOffsets(ctx context.Context, client *kgo.Client, target view.ResetTarget, list []view.ResetOffset) []countedOffset {
+func countOffsets(ctx context.Context, client *kgo.Client, target adminclient.ResetTarget, list []adminclient.ResetOffset) []countedOffset {
 	var used time.Time
 	if at, ok := target.Time(); ok {
 		used = at.UTC()
 	}
 	counted := make([]countedOffset, len(list))
-	for i, e := range resets.CountEach(ctx, client, records.NewDecoder(), list) {
+	for i, e := range offsetreset.CountEach(ctx, client, records.NewDecoder(), list) {
 		counted[i] = countedOffset{list[i], e.Skipped.Records, e.Repeated.Records, e.Skipped.AtMost || e.Repeated.AtMost, used}
 	}
 	return counted
 }
 
-func explainDryRun(w io.Writer, target view.ResetTarget, effect resets.Effect) {
+func explainDryRun(w io.Writer, target adminclient.ResetTarget, effect offsetreset.Effect) {
 	if at, ok := target.Time(); ok {
 		fmt.Fprintln(w, "these are the first offsets at or after", at.Format(time.RFC3339Nano))
 	}

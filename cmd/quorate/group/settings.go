@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newSettings(conn *kafka.Connection) *cobra.Command {
@@ -27,7 +27,7 @@ func newSettings(conn *kafka.Connection) *cobra.Command {
 		Args:  cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				all, err := view.GroupSettings(ctx, client, args[0])
+				all, err := adminclient.GroupSettings(ctx, client, args[0])
 				if err != nil {
 					return err
 				}
@@ -81,7 +81,7 @@ settings remain when it is deleted. quorate group settings lists them all.`,
 // alter waits for every broker, because the leader of each partition applies the settings itself.
 func alter(ctx context.Context, client *kgo.Client, change kafka.SettingsChange, notes io.Writer) error {
 	if err := change.Send(ctx, kafka.FreshestBroker(ctx, client), change.Name); err != nil {
-		return failure.Of("alter group "+change.Name, err)
+		return clienterror.Of("alter group "+change.Name, err)
 	}
 	return kafka.SeenEverywhere(ctx, client, notes, func(ctx context.Context, broker int32) bool {
 		described, err := kafka.DescribeSettings(ctx, client.Broker(int(broker)), change.Kind, change.Name)

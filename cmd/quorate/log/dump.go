@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/inspect"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newDump() *cobra.Command {
@@ -51,11 +51,11 @@ and byte, and then exits with an error if it found any.`,
 					fmt.Fprintf(cmd.OutOrStdout(), "=== %s\n", d.dir)
 				}
 				if err := d.print(cmd.OutOrStdout(), opts); err != nil {
-					problems = append(problems, fmt.Errorf("dump %s: %s", d.dir, failure.OneLine(err)))
+					problems = append(problems, fmt.Errorf("dump %s: %s", d.dir, clienterror.OneLine(err)))
 				}
 			}
 			if len(problems) > 0 {
-				return errors.New(failure.OneLine(errors.Join(problems...)))
+				return errors.New(clienterror.OneLine(errors.Join(problems...)))
 			}
 			return nil
 		},
@@ -92,7 +92,7 @@ func dumpsOf(cmd *cobra.Command, config string, named []string) (dumps []dump, e
 			continue
 		}
 		if d, ok, err := dumpOf(dir); err != nil {
-			return nil, fmt.Errorf("%s: %s; name a partition's directory, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir, failure.Reason(err))
+			return nil, fmt.Errorf("%s: %s; name a partition's directory, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir, clienterror.Reason(err))
 		} else if ok {
 			dumps = append(dumps, d)
 			continue

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/log/inspect"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // chunkFile returns the dump of an object that is a local file.
@@ -63,9 +63,9 @@ type readerAt func(p []byte, offset int64) (int, error)
 
 func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
-func printStored(ctx context.Context, w io.Writer, store bucket.Store, name string, opts inspect.Options) error {
+func printStored(ctx context.Context, w io.Writer, store objectstore.Store, name string, opts inspect.Options) error {
 	read := func(p []byte, offset int64) (int, error) {
-		ctx, cancel := context.WithTimeout(ctx, tier.Patience(int64(len(p))))
+		ctx, cancel := context.WithTimeout(ctx, remotelog.Patience(int64(len(p))))
 		defer cancel()
 		if err := store.ReadAt(ctx, name, p, offset); err != nil {
 			return 0, err
@@ -81,5 +81,5 @@ func printStored(ctx context.Context, w io.Writer, store bucket.Store, name stri
 			return inspect.Chunk(w, name, readerAt(read), o.Size, opts)
 		}
 	}
-	return fmt.Errorf("%w; a name has the form TOPIC-ID/PARTITION/NAME.chunk", bucket.ErrNotFound)
+	return fmt.Errorf("%w; a name has the form TOPIC-ID/PARTITION/NAME.chunk", objectstore.ErrNotFound)
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/mirrorverify"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/mirrorverify"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
@@ -55,20 +55,20 @@ func (r *reader) patiently(read mirrorverify.Reader) mirrorverify.Reader {
 }
 
 func errNoRecords() error {
-	return failure.New("the leader returned no records", kerr.OffsetNotAvailable)
+	return clienterror.New("the leader returned no records", kerr.OffsetNotAvailable)
 }
 
 func (r *reader) lookUp(ctx context.Context) error {
 	if r.leader != nil {
 		return nil
 	}
-	topics, err := view.LookupTopics(ctx, kadm.NewClient(r.client), r.topic)
+	topics, err := adminclient.LookupTopics(ctx, kadm.NewClient(r.client), r.topic)
 	if err != nil {
 		return err
 	}
 	p, ok := topics[r.topic].Partitions[r.partition]
 	if !ok || p.Leader < 0 {
-		return failure.New("the partition has no leader in this cluster", kerr.LeaderNotAvailable)
+		return clienterror.New("the partition has no leader in this cluster", kerr.LeaderNotAvailable)
 	}
 	r.id, r.leader = topics[r.topic].ID, r.client.Broker(int(p.Leader))
 	return nil
@@ -91,7 +91,7 @@ func (r *reader) here(ctx context.Context, offset int64) (mirrors.Page, error) {
 	case err != nil:
 		return mirrors.Page{}, explain(err)
 	case resp.ErrorCode != 0:
-		return mirrors.Page{}, failure.ExplainCode(resp.ErrorCode, nil)
+		return mirrors.Page{}, clienterror.ExplainCode(resp.ErrorCode, nil)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
 		return mirrors.Page{}, errNoRecords()
 	}
@@ -100,7 +100,7 @@ func (r *reader) here(ctx context.Context, offset int64) (mirrors.Page, error) {
 		return mirrors.Page{Start: fetched.LogStartOffset}, nil
 	}
 	if fetched.ErrorCode != 0 {
-		return mirrors.Page{}, failure.ExplainCode(fetched.ErrorCode, nil)
+		return mirrors.Page{}, clienterror.ExplainCode(fetched.ErrorCode, nil)
 	}
 	page, err := mirrors.PageOf(fetched, offset)
 	r.records.Add(int64(len(page.Digests)))

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
@@ -60,7 +60,7 @@ groups can move. Name topics to see their partitions. A topic has the worst stat
 
 func printStatus(p *page, m mirrors.Status, partitions bool) {
 	p.paragraph().line("mirror %s of cluster %s: %s", m.Source, m.ClusterID, headline(m))
-	p.line("  %s", view.MirrorScope(m))
+	p.line("  %s", adminclient.MirrorScope(m))
 	if !m.Refreshed.IsZero() {
 		p.line("  topics, settings and offsets were read %s", ago(m.Refreshed))
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/mirrorverify"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/mirrorverify"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 

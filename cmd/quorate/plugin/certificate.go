@@ -8,25 +8,25 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
+	"github.com/quorate/quorate/core/node/atomicfile"
 )
 
 // certificateIn returns the file that `plugin verify --certificate path` writes: path itself,
 // or, if that is a directory, the file in it that belongs to the executable.
 func certificateIn(path, executable, backend string) string {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return filepath.Join(path, filepath.Base(kit.CertificatePath(executable, backend)))
+		return filepath.Join(path, filepath.Base(conformance.CertificatePath(executable, backend)))
 	}
 	return path
 }
 
-func writeCertificate(cmd *cobra.Command, path string, c kit.Certificate) error {
+func writeCertificate(cmd *cobra.Command, path string, c conformance.Certificate) error {
 	content, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
 		return err
 	}
-	file, _, err := cli.OutputFile(cmd, path, outfile.Public)
+	file, _, err := cli.OutputFile(cmd, path, atomicfile.Public)
 	if err != nil {
 		return err
 	}

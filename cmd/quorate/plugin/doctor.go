@@ -8,16 +8,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/doctor"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/consensus/host"
 )
 
 func newDoctor() *cobra.Command {
 	var out output.Flag
-	var flags catalog.Flags
+	var flags plugincatalog.Flags
 	var p doctor.Plugin
 	cmd := &cobra.Command{
 		Use:   "doctor PATH",
@@ -48,7 +48,7 @@ func newDoctor() *cobra.Command {
 		launch.StartTimeout = max(launch.Supervision().StartTimeout, p.Timeout)
 		var refusal error
 		findings, err := doctor.Examine(cmd.Context(), p, func(ctx context.Context) (string, error) {
-			d, err := catalog.Describe(ctx, launch)
+			d, err := plugincatalog.Describe(ctx, launch)
 			refusal = d.Refusal
 			return fmt.Sprintf("%s %s, contract %s", d.Name, d.Version, d.Contract), err
 		})
@@ -72,8 +72,8 @@ func newDoctor() *cobra.Command {
 
 // asExecutable returns a launch with the full path of its file. A built-in backend runs from this binary, as under a node.
 // A file of that name takes precedence, unless a config file is given.
-func asExecutable(l catalog.Launch, configured bool) (_ catalog.Launch, err error) {
-	if path, missing := catalog.Path(l.Backend); missing == nil && (!configured || !l.IsBuiltIn()) {
+func asExecutable(l plugincatalog.Launch, configured bool) (_ plugincatalog.Launch, err error) {
+	if path, missing := plugincatalog.Path(l.Backend); missing == nil && (!configured || !l.IsBuiltIn()) {
 		l.Backend = path
 	} else if l.IsBuiltIn() {
 		l.Args, l.Lines = []string{"plugin", "serve", l.Backend}, false

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/configs"
@@ -22,7 +22,7 @@ import (
 
 func newInfo() *cobra.Command {
 	var out output.Flag
-	var flags catalog.Flags
+	var flags plugincatalog.Flags
 	cmd := &cobra.Command{
 		Use:   "info PATH|NAME",
 		Short: "Describe a plugin, and print the section for the config file",
@@ -38,7 +38,7 @@ func newInfo() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p, err := catalog.Describe(cmd.Context(), launch)
+		p, err := plugincatalog.Describe(cmd.Context(), launch)
 		if err != nil {
 			return err
 		}
@@ -53,20 +53,20 @@ func newInfo() *cobra.Command {
 
 // describedPlugin is the output of `plugin info`.
 type describedPlugin struct {
-	catalog.Plugin
-	Topics kit.TopicsVerdict `json:"topics"`
+	plugincatalog.Plugin
+	Topics conformance.TopicsVerdict `json:"topics"`
 }
 
 // topics says whether the plugin can carry topics.
 func (p describedPlugin) topics() string {
-	if p.Topics.Answer == kit.TopicsNotJudged {
+	if p.Topics.Answer == conformance.TopicsNotJudged {
 		return `declared; "quorate plugin verify" checks it`
 	}
 	return p.Topics.String()
 }
 
 // printPlugin describes the plugin in readable form.
-func printPlugin(w io.Writer, p describedPlugin, launch catalog.Launch) error {
+func printPlugin(w io.Writer, p describedPlugin, launch plugincatalog.Launch) error {
 	rows := [][]any{
 		{"name", p.Name},
 		{"version", p.Version},
@@ -101,11 +101,11 @@ func printPlugin(w io.Writer, p describedPlugin, launch catalog.Launch) error {
 }
 
 // lacks reports whether a replicated backend does not have a capability. A single node needs none of them.
-func lacks(p catalog.Plugin, capability string) bool {
+func lacks(p plugincatalog.Plugin, capability string) bool {
 	return p.Limits.Members != 1 && !slices.Contains(p.Capabilities, capability)
 }
 
-func printSettings(w io.Writer, p catalog.Plugin) error {
+func printSettings(w io.Writer, p plugincatalog.Plugin) error {
 	if len(p.Settings) == 0 {
 		fmt.Fprintln(w, "\nIt has no settings of its own.")
 		return nil
@@ -126,11 +126,11 @@ func printSettings(w io.Writer, p catalog.Plugin) error {
 }
 
 // configSection returns a section to paste into a config file. Secrets and variables are masked in it.
-func configSection(p catalog.Plugin, l catalog.Launch) (string, error) {
+func configSection(p plugincatalog.Plugin, l plugincatalog.Launch) (string, error) {
 	section, indent := fmt.Sprintf("consensus:\n  backend: %s\n", p.Name), "  "
 	env, envErr := json.Marshal(host.MaskEnvironment(l.Env)) // JSON is valid YAML
 	options, err := json.Marshal(l.ShownOptions(p))
-	if p.Source != catalog.BuiltIn {
+	if p.Source != plugincatalog.BuiltIn {
 		indent = "      "
 		section = fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
 			"  backends:\n    %[1]s:\n      external:\n        path: %[2]q\n        sha256: %[3]s\n", sectionName(p.Name), p.Source, p.SHA256)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/test/must"
@@ -25,9 +25,9 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 		{7, []string{"leader-transfer"}, true, false},
 		{7, []string{"learners", "leader-transfer"}, false, false},
 	} {
-		p := catalog.Plugin{Name: "mine", Capabilities: tt.capabilities, Limits: catalog.Limits{Members: tt.members}}
+		p := plugincatalog.Plugin{Name: "mine", Capabilities: tt.capabilities, Limits: plugincatalog.Limits{Members: tt.members}}
 		var info strings.Builder
-		must.NoError(t, printPlugin(&info, describedPlugin{Plugin: p}, catalog.Launch{}))
+		must.NoError(t, printPlugin(&info, describedPlugin{Plugin: p}, plugincatalog.Launch{}))
 		if strings.Contains(info.String(), "fixed;") != tt.fixed || strings.Contains(info.String(), "cannot be transferred") != tt.keepsLeader {
 			t.Errorf("%+v: plugin info says:\n%s", tt, &info)
 		}
@@ -40,7 +40,7 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 func TestInfoPrintsANamedSectionThatLoads(t *testing.T) {
 	for plugin, want := range map[string]string{"My-Raft": "my-raft", "etcd-raft": "my-backend", "raft: 2": "my-backend"} {
 		path := filepath.Join(t.TempDir(), "node.yaml")
-		section, err := configSection(catalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, catalog.Launch{Args: []string{"-x"}})
+		section, err := configSection(plugincatalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, plugincatalog.Launch{Args: []string{"-x"}})
 		must.NoError(t, err)
 		must.NoError(t, os.WriteFile(path, []byte("node: {id: 1, data_dir: data}\n"+section), 0o600))
 		cfg, err := server.LoadConfig(configs.Source{Path: path}, io.Discard)

@@ -8,30 +8,30 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // listedPlugin is one line of `plugin list`.
 type listedPlugin struct {
-	catalog.Plugin
+	plugincatalog.Plugin
 	Level string `json:"level"` // from the certificate next to the executable, or "-" if there is none
 	// NoLevel explains why an existing certificate is invalid.
 	NoLevel string `json:"certificate_problem,omitempty"`
 	// Durability is "judged", or why the certificate does not cover it.
 	Durability string `json:"durability,omitempty"`
 	// Carried holds the largest sizes that the kit has verified.
-	Carried kit.Carried `json:"carried,omitzero"`
+	Carried conformance.Carried `json:"carried,omitzero"`
 	// Topics says whether the plugin can carry topics.
-	Topics kit.TopicsVerdict `json:"topics,omitzero"`
-	InUse  bool              `json:"in_use"`
-	Error  string            `json:"error,omitempty"` // why the plugin could not be queried
+	Topics conformance.TopicsVerdict `json:"topics,omitzero"`
+	InUse  bool                      `json:"in_use"`
+	Error  string                    `json:"error,omitempty"` // why the plugin could not be queried
 }
 
 func newList() *cobra.Command {
@@ -69,7 +69,7 @@ func newList() *cobra.Command {
 func listPlugins(cmd *cobra.Command, cfg configs.Config) ([]listedPlugin, error) {
 	var list []listedPlugin
 	for _, name := range server.BackendNames() {
-		p, err := catalog.Describe(cmd.Context(), catalog.Launch{Backend: name})
+		p, err := plugincatalog.Describe(cmd.Context(), plugincatalog.Launch{Backend: name})
 		if err != nil {
 			return nil, err
 		}
@@ -89,7 +89,7 @@ func listPlugins(cmd *cobra.Command, cfg configs.Config) ([]listedPlugin, error)
 func listExternal(cmd *cobra.Command, cfg configs.Config, section string) listedPlugin {
 	b, _ := cfg.Definition(section)
 	inUse := cfg.Consensus.Backend == section
-	p, err := catalog.Describe(cmd.Context(), catalog.Configured(cfg, section))
+	p, err := plugincatalog.Describe(cmd.Context(), plugincatalog.Configured(cfg, section))
 	if err != nil { // list it anyway, because users look here for the problem
 		p.Name, p.Source, p.SHA256 = section, b.External.Path, b.External.SHA256
 		return listedPlugin{Plugin: p, Level: "-", InUse: inUse, Error: err.Error()}
@@ -98,7 +98,7 @@ func listExternal(cmd *cobra.Command, cfg configs.Config, section string) listed
 }
 
 // listed returns a plugin's list entry, with the level from its certificate.
-func listed(p catalog.Plugin, inUse bool) listedPlugin {
+func listed(p plugincatalog.Plugin, inUse bool) listedPlugin {
 	known := p.Conformance()
 	l := listedPlugin{Plugin: p, Level: known.Level(), NoLevel: known.Problem, Topics: known.Topics, InUse: inUse}
 	if c := known.Certificate; c.Level > 0 {
@@ -128,21 +128,21 @@ func (p listedPlugin) row() []any {
 	}
 	row := []any{p.Name, orDash(p.Version), orDash(p.Contract), level, p.SHA256[:min(len(p.SHA256), shortSum)], p.Source, inUse}
 	limits := consensus.Limits{MaxMembers: p.Limits.Members, MaxGroups: p.Limits.Groups, MaxProposalBytes: p.Limits.ProposalBytes}
-	for i, load := range kit.Loads(limits, p.Carried) {
+	for i, load := range conformance.Loads(limits, p.Carried) {
 		cell := formatLimit(load)
 		if i == 0 && p.Error == "" && lacks(p.Plugin, "learners") { // the members
 			cell += ", fixed"
 		}
 		row = append(row, cell)
 	}
-	if p.Topics.Answer == kit.TopicsNotJudged {
+	if p.Topics.Answer == conformance.TopicsNotJudged {
 		return append(row, "declared") // its description allows topics, which is all that a broker asks for
 	}
 	return append(row, orDash(string(p.Topics.Answer)))
 }
 
 // formatLimit returns a plugin's declared limit, and the size that the kit observed if that is lower.
-func formatLimit(l kit.Load) string {
+func formatLimit(l conformance.Load) string {
 	switch {
 	case l.Seen == "-" || l.Seen == l.Limit:
 		return l.Limit

@@ -10,21 +10,21 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/lines"
+	"github.com/quorate/quorate/consensus/jsonlines"
 )
 
 // simulatedPatience limits an algorithm's answer in the simulator, where no election waits for it.
 const simulatedPatience = 10 * time.Second
 
 // testers names the command that tests each kind of program.
-var testers = map[string]string{lines.KindAlgorithm: "simulate", lines.KindStore: "test-store"}
+var testers = map[string]string{jsonlines.KindAlgorithm: "simulate", jsonlines.KindStore: "test-store"}
 
 // tested is a program that a command talks to without a bridge process.
 type tested struct {
-	*lines.Program
+	*jsonlines.Program
 	options json.RawMessage
 	secrets host.Secrets
 	// redact must be applied to all output that may quote the program.
@@ -32,7 +32,7 @@ type tested struct {
 }
 
 // withProgram starts the program that a command names, calls test, and ends the program with all that it has started.
-func withProgram(cmd *cobra.Command, args []string, flags *catalog.Flags, kind string, test func(context.Context, tested) error) error {
+func withProgram(cmd *cobra.Command, args []string, flags *plugincatalog.Flags, kind string, test func(context.Context, tested) error) error {
 	launch, err := flags.Single(cmd, args)
 	if err != nil {
 		return err
@@ -50,18 +50,18 @@ func withProgram(cmd *cobra.Command, args []string, flags *catalog.Flags, kind s
 	ctx, stop := cli.UntilHangup(cmd.Context())
 	defer stop()
 	redactor := host.NewRedactor(spec.Start.Options, spec.Env)
-	cfg := lines.Config{
+	cfg := jsonlines.Config{
 		Path: spec.Path, Args: spec.Args, Env: spec.Environment(), Stderr: cmd.ErrOrStderr(),
 		Redact: redactor.Redact, OwnGroup: true, Abort: ctx.Done(),
 	}
-	if kind == lines.KindAlgorithm {
+	if kind == jsonlines.KindAlgorithm {
 		cfg.Patience = simulatedPatience
 	}
 	limit := spec.Supervision.StartTimeout
 	late := fmt.Errorf("%s did not answer the request hello within %s; end each answer with a newline, and flush it", launch.Backend, limit)
 	starting, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()
-	program, err := lines.Start(starting, cfg)
+	program, err := jsonlines.Start(starting, cfg)
 	if err != nil {
 		return redacted(cmp.Or(context.Cause(starting), err), redactor)
 	}

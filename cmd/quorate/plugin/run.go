@@ -9,16 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/internal/workbench"
+	"github.com/quorate/quorate/cmd/internal/devcluster"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
 )
 
 func newRun() *cobra.Command {
-	cfg := workbench.Config{Command: os.Args[0]}
-	var flags catalog.Flags
+	cfg := devcluster.Config{Command: os.Args[0]}
+	var flags plugincatalog.Flags
 	cmd := &cobra.Command{
 		Use:   "run DIR",
 		Short: "Run a cluster on a plugin under development, and rebuild it when you save",
@@ -54,7 +54,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		}
 		cfg.Plugin = lab.Section{Args: launch.Args, Env: launch.Env, Options: launch.Options}
 		cfg.StartTimeout = launch.StartTimeout
-		cfg.Describe = func(ctx context.Context, path string) (workbench.Described, error) {
+		cfg.Describe = func(ctx context.Context, path string) (devcluster.Described, error) {
 			return describeBuilt(ctx, launch, path)
 		}
 		self, err := os.Executable()
@@ -64,15 +64,15 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		cfg.Dir, cfg.Quorate, cfg.Out = args[0], self, cmd.OutOrStdout()
 		ctx, stop := cli.UntilHangup(cmd.Context())
 		defer stop()
-		return workbench.Run(ctx, cfg)
+		return devcluster.Run(ctx, cfg)
 	}
 	return cmd
 }
 
-func describeBuilt(ctx context.Context, launch catalog.Launch, path string) (workbench.Described, error) {
+func describeBuilt(ctx context.Context, launch plugincatalog.Launch, path string) (devcluster.Described, error) {
 	launch.Backend = path
-	d, err := catalog.Describe(ctx, launch)
-	return workbench.Described{
+	d, err := plugincatalog.Describe(ctx, launch)
+	return devcluster.Described{
 		Name: d.Name, Version: d.Version, MaxMembers: d.Limits.Members, Topics: d.UnfitForTopics == "",
 		OnStore: slices.Contains(d.Capabilities, consensus.CapExternalStore.String()),
 	}, cmp.Or(err, d.Refusal)

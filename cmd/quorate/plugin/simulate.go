@@ -9,14 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/consensus/lines"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/consensus/jsonlines"
 	"github.com/quorate/quorate/consensus/sdk/replicated/simulation"
 )
 
 func newSimulate() *cobra.Command {
-	var flags catalog.Flags
+	var flags plugincatalog.Flags
 	var req simulation.Request
 	cmd := &cobra.Command{
 		Use:   "simulate PATH",
@@ -40,13 +40,13 @@ gives the same verdict on every machine. An algorithm in Go is simulated by its 
 		if !(req.Effort > 0) {
 			return cli.Usagef("--effort is %v, but must be positive", req.Effort)
 		}
-		return withProgram(cmd, args, &flags, lines.KindAlgorithm, func(ctx context.Context, p tested) error {
+		return withProgram(cmd, args, &flags, jsonlines.KindAlgorithm, func(ctx context.Context, p tested) error {
 			shown, err := flags.Words(p.secrets)
 			if err != nil {
 				return err
 			}
 			words := append([]string{"quorate", "plugin", "simulate", flags.Given.Backend}, shown...)
-			req.Repeat = strings.Join(catalog.ShellWords(words), " ") + " --replay="
+			req.Repeat = strings.Join(plugincatalog.ShellWords(words), " ") + " --replay="
 			req.Log, req.Notices = cmd.ErrOrStderr(), cmd.ErrOrStderr()
 			return simulate(ctx, p, req, cmd.OutOrStdout())
 		})

@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/consensus/consensustest/storetest"
-	"github.com/quorate/quorate/consensus/lines"
+	"github.com/quorate/quorate/consensus/jsonlines"
 )
 
 func newTestStore() *cobra.Command {
-	var flags catalog.Flags
+	var flags plugincatalog.Flags
 	cmd := &cobra.Command{
 		Use:   "test-store PATH",
 		Short: "Check the four methods of a store's driver that speaks lines of JSON",
@@ -29,7 +29,7 @@ durable. A driver in Go is checked by its go test.`,
 	}
 	flags.RegisterSettings(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withProgram(cmd, args, &flags, lines.KindStore, func(ctx context.Context, p tested) error {
+		return withProgram(cmd, args, &flags, jsonlines.KindStore, func(ctx context.Context, p tested) error {
 			return testStore(ctx, p, cmd.OutOrStdout())
 		})
 	}

@@ -15,21 +15,21 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/internal/scratch"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/cmd/internal/tempdir"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/lines"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/consensus/jsonlines"
+	"github.com/quorate/quorate/core/node/atomicfile"
 )
 
 // verification holds the options of `plugin verify`.
 type verification struct {
-	options     kit.Options
-	flags       catalog.Flags
+	options     conformance.Options
+	flags       plugincatalog.Flags
 	output      string
 	certificate string
 	previous    string
@@ -85,7 +85,7 @@ case is selected.`,
 }
 
 // topicsModes are the values of --topics.
-var topicsModes = map[string]kit.TopicsMode{"check": kit.TopicsChecked, "require": kit.TopicsRequired, "skip": kit.TopicsSkipped}
+var topicsModes = map[string]conformance.TopicsMode{"check": conformance.TopicsChecked, "require": conformance.TopicsRequired, "skip": conformance.TopicsSkipped}
 
 // errNotConformant ends the command after the report has been printed.
 var errNotConformant = errors.New("the backend breaks rules of the contract")
@@ -101,7 +101,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if err := cli.OneOf("topics", v.topics, "check", "require", "skip"); err != nil {
 		return err
 	}
-	if v.options.Topics = topicsModes[v.topics]; v.options.Topics == kit.TopicsRequired && v.options.Level < 2 {
+	if v.options.Topics = topicsModes[v.topics]; v.options.Topics == conformance.TopicsRequired && v.options.Level < 2 {
 		return cli.Usagef("--topics require needs --level 2 or higher")
 	}
 	if err := checkOnly(v.options); err != nil {
@@ -114,7 +114,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	folder, err := scratch.Enter("quorate-verify-")
+	folder, err := tempdir.Enter("quorate-verify-")
 	if err != nil {
 		return err
 	}
@@ -138,10 +138,10 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	v.options.Repeat = func(c kit.Case) string { return v.repeat(flags, c) }
+	v.options.Repeat = func(c conformance.Case) string { return v.repeat(flags, c) }
 	out := cmd.OutOrStdout()
 	if v.certificate != "" { // fail now rather than after the cases; only they reveal the backend's own name
-		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), outfile.Public); err != nil {
+		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), atomicfile.Public); err != nil {
 			return fmt.Errorf("--certificate: %w", err)
 		}
 	}
@@ -158,16 +158,16 @@ func checkedSum(path, want string) (string, error) {
 }
 
 // checkOnly refuses an --only that selects nothing. Beside another, it would pass for a case that has run.
-func checkOnly(o kit.Options) error {
+func checkOnly(o conformance.Options) error {
 	for _, pattern := range o.OnlyAny {
-		cases := kit.Selected(kit.Options{Level: 4, Topics: o.Topics, Only: pattern})
-		if len(cases) == 0 && o.Topics == kit.TopicsSkipped {
+		cases := conformance.Selected(conformance.Options{Level: 4, Topics: o.Topics, Only: pattern})
+		if len(cases) == 0 && o.Topics == conformance.TopicsSkipped {
 			return fmt.Errorf("no case was run: --only %q matches none that --topics skip leaves", pattern)
 		}
 		if len(cases) == 0 {
 			return fmt.Errorf("no case was run: --only %q matches none; give one number or a part of one name, and repeat the flag for more", pattern)
 		}
-		if lowest := slices.MinFunc(cases, func(a, b kit.Case) int { return a.Level - b.Level }); lowest.Level > o.Level {
+		if lowest := slices.MinFunc(cases, func(a, b conformance.Case) int { return a.Level - b.Level }); lowest.Level > o.Level {
 			return fmt.Errorf("no case was run: --only %q needs --level %d", pattern, lowest.Level)
 		}
 	}
@@ -181,7 +181,7 @@ type verifyTarget struct {
 }
 
 // earlier returns a copy of front that runs the executable given by --previous.
-func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
+func (v *verification) earlier(front conformance.Binary) (conformance.Front, error) {
 	path, err := filepath.Abs(v.previous)
 	if err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 }
 
 // front returns the backend's launcher and the path of its executable.
-func (v *verification) front(launch catalog.Launch, folder *scratch.Folder) (kit.Binary, string, error) {
+func (v *verification) front(launch plugincatalog.Launch, folder *tempdir.Folder) (conformance.Binary, string, error) {
 	log := slog.New(slog.DiscardHandler)
 	if v.trace {
 		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -209,9 +209,9 @@ func (v *verification) front(launch catalog.Launch, folder *scratch.Folder) (kit
 	launch.Env[mark] = value
 	self, err := os.Executable()
 	if err != nil {
-		return kit.Binary{}, "", err
+		return conformance.Binary{}, "", err
 	}
-	front := kit.Binary{ScratchDir: filepath.Join(folder.Dir, "run"), Log: log, Gatekeeper: self}
+	front := conformance.Binary{ScratchDir: filepath.Join(folder.Dir, "run"), Log: log, Gatekeeper: self}
 	if !launch.IsBuiltIn() && !strings.ContainsRune(launch.Backend, filepath.Separator) {
 		return front, "", cli.Usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
 			launch.Backend, strings.Join(server.BackendNames(), ", "), launch.Backend)
@@ -221,13 +221,13 @@ func (v *verification) front(launch catalog.Launch, folder *scratch.Folder) (kit
 }
 
 // judge runs the kit, prints the report and issues the certificate.
-func (v *verification) judge(cmd *cobra.Command, out io.Writer, front kit.Front, what verifyTarget) error {
+func (v *verification) judge(cmd *cobra.Command, out io.Writer, front conformance.Front, what verifyTarget) error {
 	ctx, progress := cmd.Context(), cmd.ErrOrStderr()
 	if v.output == "table" {
 		progress = out
 	}
 	lines := caseLines{out: progress, all: v.verbose || v.trace || len(v.options.OnlyAny) > 0}
-	report, err := kit.Run(ctx, front, v.options, lines.print)
+	report, err := conformance.Run(ctx, front, v.options, lines.print)
 	if err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ type caseLines struct {
 	omitted int
 }
 
-func (c *caseLines) print(r kit.Result) {
+func (c *caseLines) print(r conformance.Result) {
 	if r.DoesNotApply() && !c.all {
 		c.omitted++
 		return
@@ -266,7 +266,7 @@ func (c *caseLines) sumUp() {
 }
 
 // conclude returns why the command fails, or writes the certificate if one was asked for.
-func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *kit.Report, what verifyTarget) error {
+func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *conformance.Report, what verifyTarget) error {
 	if report.Incomplete() {
 		return fmt.Errorf("level %d was not judged, because not every case could be set up: see the reasons above", report.Level)
 	}
@@ -274,12 +274,12 @@ func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *
 		return errors.New("no case was run: see the reasons above")
 	}
 	if !report.Passed() {
-		if !slices.ContainsFunc(slices.Concat(report.Rules(), report.TopicRules()), func(r kit.RuleResult) bool { return r.Statement != "" }) {
+		if !slices.ContainsFunc(slices.Concat(report.Rules(), report.TopicRules()), func(r conformance.RuleResult) bool { return r.Statement != "" }) {
 			return fmt.Errorf("level %d could not be checked: see the failed cases above", report.Level)
 		}
 		return fmt.Errorf("%w, and fails level %d", errNotConformant, report.Level)
 	}
-	if topics := report.CarriesTopics(); v.options.Topics == kit.TopicsRequired && !topics.Earned() {
+	if topics := report.CarriesTopics(); v.options.Topics == conformance.TopicsRequired && !topics.Earned() {
 		return fmt.Errorf("the backend has not earned the verdict \"can carry topics\": %s", topics.Why)
 	}
 	if v.certificate == "" {
@@ -290,7 +290,7 @@ func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *
 		return fmt.Errorf("no certificate: %w", err)
 	}
 	if what.lines {
-		c.Bridge = fmt.Sprintf("quorate %s, format %d", cli.Version(), lines.Format)
+		c.Bridge = fmt.Sprintf("quorate %s, format %d", cli.Version(), jsonlines.Format)
 	}
 	path := certificateIn(v.certificate, what.path, c.Backend)
 	if err := writeCertificate(cmd, path, c); err != nil {
@@ -300,7 +300,7 @@ func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *
 	return err
 }
 
-func (v *verification) write(w io.Writer, report *kit.Report) error {
+func (v *verification) write(w io.Writer, report *conformance.Report) error {
 	switch v.output {
 	case "json":
 		return report.WriteJSON(w)

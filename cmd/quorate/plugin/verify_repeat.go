@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/internal/catalog"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 )
 
 // shownFlags returns the flags that start the plugin, without its secrets.
-func (v *verification) shownFlags(ctx context.Context, launch catalog.Launch) (_ []string, err error) {
-	var plugin catalog.Plugin
+func (v *verification) shownFlags(ctx context.Context, launch plugincatalog.Launch) (_ []string, err error) {
+	var plugin plugincatalog.Plugin
 	if len(v.flags.Given.Options) > 0 {
 		launch.Options = nil // how the plugin takes them is for the kit to judge
-		if plugin, err = catalog.Describe(ctx, launch); err != nil {
+		if plugin, err = plugincatalog.Describe(ctx, launch); err != nil {
 			return nil, err
 		}
 	}
@@ -23,7 +23,7 @@ func (v *verification) shownFlags(ctx context.Context, launch catalog.Launch) (_
 }
 
 // repeat returns the shell command that runs only c, with the same settings. flags come from shownFlags.
-func (v *verification) repeat(flags []string, c kit.Case) string {
+func (v *verification) repeat(flags []string, c conformance.Case) string {
 	words := []string{"quorate", "plugin", "verify", v.flags.Given.Backend, "--level", fmt.Sprint(v.options.Level)}
 	if v.options.Quick {
 		words = append(words, "--quick")
@@ -39,5 +39,5 @@ func (v *verification) repeat(flags []string, c kit.Case) string {
 	if args := v.flags.Given.Args; len(args) > 0 && !slices.Contains(flags, "--args") {
 		words = append(append(words, "--"), args...)
 	}
-	return strings.Join(catalog.ShellWords(words), " ")
+	return strings.Join(plugincatalog.ShellWords(words), " ")
 }

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/test/must"
 )
 
 func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
-	v := verification{options: kit.Options{Level: 3, Quick: true, Seed: 7}}
+	v := verification{options: conformance.Options{Level: 3, Quick: true, Seed: 7}}
 	v.flags.Given.Backend, v.flags.Given.Args = "./Ann's raft", []string{"", "*"}
-	command := v.repeat([]string{"--options", `{"a": "$HOME"}`}, kit.Case{Number: 9, Name: "elections"})
+	command := v.repeat([]string{"--options", `{"a": "$HOME"}`}, conformance.Case{Number: 9, Name: "elections"})
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s|' "+command).Output()
 	must.NoError(t, err)
 	want := []string{
@@ -26,7 +26,7 @@ func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
 
 func TestRepeatTakesSecretOptionsFromTheShell(t *testing.T) {
 	var v verification
-	command := v.repeat([]string{"--options", `{"url":"(hidden)"}`}, kit.Case{Number: 9, Name: "elections"})
+	command := v.repeat([]string{"--options", `{"url":"(hidden)"}`}, conformance.Case{Number: 9, Name: "elections"})
 	for options, want := range map[string]string{
 		`{"url": "a b"}`: `|--options|{"url": "a b"}|`,
 		"":               "OPTIONS: set it to the --options",

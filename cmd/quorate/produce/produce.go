@@ -16,9 +16,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 type produceFlags struct {
@@ -136,10 +136,10 @@ func (f *produceFlags) checkPartition(ctx context.Context, adm *kadm.Client, top
 	}
 	details, err := adm.ListTopicsWithInternal(ctx, topic)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	if t := details[topic]; t.Err == nil && int(f.partition) >= len(t.Partitions) {
-		return view.NoSuchPartition(topic, f.partition, len(t.Partitions))
+		return adminclient.NoSuchPartition(topic, f.partition, len(t.Partitions))
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (f *produceFlags) explain(ctx context.Context, topic string, err error) err
 	record, ok := errors.AsType[*recordError](err)
 	if ok && (errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kgo.ErrRecordTimeout)) {
 		if reason := f.askRefusal(ctx, topic, record.partition); reason != "" {
-			return failure.Explain(kerr.NotEnoughReplicas, reason)
+			return clienterror.Explain(kerr.NotEnoughReplicas, reason)
 		}
 	}
 	switch {
@@ -173,11 +173,11 @@ func (f *produceFlags) explain(ctx context.Context, topic string, err error) err
 		if f.compression != "none" {
 			limit += " or max.decompressed.message.bytes"
 		}
-		return failure.Explain(err, fmt.Sprintf("a record of %d bytes, with its batch header, is larger than %s; quorate topic alter raises it", record.bytes, limit))
+		return clienterror.Explain(err, fmt.Sprintf("a record of %d bytes, with its batch header, is larger than %s; quorate topic alter raises it", record.bytes, limit))
 	case ok && record.bytes > roundBytes && errors.Is(err, kgo.ErrRecordTimeout):
-		return failure.New(fmt.Sprintf("a record of %d bytes got no answer; is it larger than the broker's socket.request.max.bytes?", record.bytes), err)
+		return clienterror.New(fmt.Sprintf("a record of %d bytes got no answer; is it larger than the broker's socket.request.max.bytes?", record.bytes), err)
 	}
-	return failure.Explain(err, "")
+	return clienterror.Explain(err, "")
 }
 
 // produce sends the input, and stops at the first record that is not acknowledged. An interrupt is not an error; the

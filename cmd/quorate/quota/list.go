@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // quotaRow is one quota as `quota list` shows it.
@@ -68,7 +68,7 @@ func readQuotas(ctx context.Context, client *kgo.Client, filter quota.Entity) ([
 	}
 	resp, err := req.RequestWith(ctx, kafka.FreshestBroker(ctx, client))
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	list := []quotaRow{}
 	for _, e := range resp.Entries {
@@ -80,5 +80,5 @@ func readQuotas(ctx context.Context, client *kgo.Client, filter quota.Entity) ([
 			list = append(list, quotaRow{names[quota.UserType], names[quota.ClientIDType], v.Key, v.Value})
 		}
 	}
-	return list, failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	return list, clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 }

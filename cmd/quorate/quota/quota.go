@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // NewCommand returns `quorate quota`.
@@ -76,10 +76,10 @@ func alterQuotas(ctx context.Context, client *kgo.Client, entity quota.Entity, o
 	}
 	resp, err := (&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}}).RequestWith(ctx, client)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	for _, e := range resp.Entries {
-		err = cmp.Or(err, failure.ExplainCode(e.ErrorCode, e.ErrorMessage))
+		err = cmp.Or(err, clienterror.ExplainCode(e.ErrorCode, e.ErrorMessage))
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/core/node/atomicfile"
 )
 
 // Files holds the content of files by relative path.
@@ -24,12 +24,12 @@ func (f Files) add(folder string, files Files) {
 
 // Write writes the files to a new or empty directory. Only their owner can read them.
 func (f Files) Write(dir string) error {
-	var entries []outfile.Entry
+	var entries []atomicfile.Entry
 	for _, name := range f.Names() {
-		entries = append(entries, outfile.Entry{Name: name, Content: f[name]})
+		entries = append(entries, atomicfile.Entry{Name: name, Content: f[name]})
 	}
-	err := outfile.NewDirectory(dir, outfile.Secret, entries)
-	if errors.Is(err, outfile.ErrNotEmpty) {
+	err := atomicfile.NewDirectory(dir, atomicfile.Secret, entries)
+	if errors.Is(err, atomicfile.ErrNotEmpty) {
 		return fmt.Errorf("%s is not empty; choose a new directory, so that no key is overwritten", dir)
 	}
 	return err

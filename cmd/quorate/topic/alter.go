@@ -16,11 +16,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/internal/reassignment"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // alteredTopic is what `topic alter` shows.
@@ -35,7 +35,7 @@ func newAlter(conn *kafka.Connection) *cobra.Command {
 	var partitions int32
 	var replicas int16
 	var set, unset []string
-	var moves mover.Flags
+	var moves reassignment.Flags
 	cmd := &cobra.Command{
 		Use:   "alter NAME",
 		Short: "Change a topic's partitions, settings or replicas",
@@ -47,7 +47,7 @@ a key's new records are no longer ordered after its old ones.
 
 --replicas changes the number of replicas of each partition, in a command of its own. It adds
 replicas in other racks where it can, and first removes those that are out of sync.
-` + mover.Help,
+` + reassignment.Help,
 		Example: `  quorate topic alter orders --partitions 12
   quorate topic alter orders --config retention.ms=3600000 --unset cleanup.policy
   quorate topic alter orders --replicas 3 --throttle 50MB`,
@@ -103,7 +103,7 @@ type alteration struct {
 // run adds the partitions last, because that cannot be undone.
 func (a *alteration) run(ctx context.Context, client *kgo.Client) error {
 	adm, broker := kadm.NewClient(client), kafka.FreshestBroker(ctx, client)
-	topics, err := view.LookupTopics(ctx, adm, a.Name)
+	topics, err := adminclient.LookupTopics(ctx, adm, a.Name)
 	if err != nil {
 		return err
 	}
@@ -115,15 +115,15 @@ func (a *alteration) run(ctx context.Context, client *kgo.Client) error {
 	}
 	if len(a.Values) > 0 {
 		if err := a.addPartitions(ctx, adm.ValidateUpdatePartitions); err != nil {
-			return failure.Of(what, err)
+			return clienterror.Of(what, err)
 		}
 		if err := a.Send(ctx, broker, a.Name); err != nil {
-			return failure.Of(what, err)
+			return clienterror.Of(what, err)
 		}
 		what += ": its settings were changed, but no partitions were added"
 	}
 	if err := a.addPartitions(ctx, adm.UpdatePartitions); err != nil {
-		return failure.Of(what, err)
+		return clienterror.Of(what, err)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (a *alteration) addPartitions(ctx context.Context, request func(context.Con
 	}
 	results, err := request(ctx, a.partitions, a.Name)
 	if r := results[a.Name]; err == nil && r.Err != nil {
-		return failure.Explain(r.Err, r.ErrMessage)
+		return clienterror.Explain(r.Err, r.ErrMessage)
 	}
 	return err
 }

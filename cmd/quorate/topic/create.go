@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newCreate(conn *kafka.Connection) *cobra.Command {
@@ -34,7 +34,7 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, replicas, configs, cli.Unique(names)...)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
 				done := topicIDs{}
 				for _, t := range created {
@@ -52,7 +52,7 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 						return err
 					}
 					if t.Err != nil {
-						return failure.Of("create topic "+name, failure.Explain(t.Err, t.ErrMessage))
+						return clienterror.Of("create topic "+name, clienterror.Explain(t.Err, t.ErrMessage))
 					}
 					_, err := fmt.Fprintf(cmd.OutOrStdout(), "created %s: %s, %s\n", name, humanize.Plural(t.NumPartitions, "partition"), humanize.Plural(t.ReplicationFactor, "replica"))
 					return err

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/controller"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // deletionTimeout is how long the broker waits for the controller.
@@ -28,7 +28,7 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				resp, err := deletionOf(cli.Unique(names), acceptLoss).RequestWith(ctx, client)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
 				done, failed := topicIDs{}, map[string]error{}
 				for _, t := range resp.Topics {
@@ -37,7 +37,7 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 					case t.ErrorCode == 0:
 						done[*t.Topic] = t.TopicID
 					default:
-						failed[*t.Topic] = failure.ExplainCode(t.ErrorCode, t.ErrorMessage)
+						failed[*t.Topic] = clienterror.ExplainCode(t.ErrorCode, t.ErrorMessage)
 					}
 				}
 				if err := shownEverywhere(ctx, client, cmd.ErrOrStderr(), done, false); err != nil {
@@ -45,7 +45,7 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 				}
 				return cli.EachName(names, func(name string) error {
 					if err := failed[name]; err != nil {
-						return failure.Of("delete topic "+name, err)
+						return clienterror.Of("delete topic "+name, err)
 					}
 					_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", name)
 					return err

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 func newDescribe(conn *kafka.Connection) *cobra.Command {
@@ -35,7 +35,7 @@ in the object store, and how far the upload is behind.`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				d, err := view.DescribeTopic(ctx, client, args[0])
+				d, err := adminclient.DescribeTopic(ctx, client, args[0])
 				if err != nil {
 					return err
 				}
@@ -47,7 +47,7 @@ in the object store, and how far the upload is behind.`,
 	return cmd
 }
 
-func printTopic(w io.Writer, d view.Topic) error {
+func printTopic(w io.Writer, d adminclient.Topic) error {
 	fmt.Fprintf(w, "topic %s, id %s\n", d.Name, d.ID)
 	if d.Mirror == metadata.RestoreSource {
 		fmt.Fprintln(w, "incomplete and read-only until quorate backup restore has finished; repeat that command if it was interrupted")
@@ -81,7 +81,7 @@ func printTopic(w io.Writer, d view.Topic) error {
 }
 
 // partitionTable has the columns about replication only for a topic that involves a backend.
-func partitionTable(d view.Topic) (header []string, rows [][]any) {
+func partitionTable(d adminclient.Topic) (header []string, rows [][]any) {
 	header = []string{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}
 	if d.Replication != replication.InSyncReplicas || len(d.Loglets) > 0 {
 		header = append(header, "replication", "loglet")

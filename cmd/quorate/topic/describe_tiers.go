@@ -6,12 +6,12 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
 )
 
 // printTiers prints nothing for a topic that is not tiered.
-func printTiers(w io.Writer, t *view.Tiers) error {
+func printTiers(w io.Writer, t *adminclient.Tiers) error {
 	if t == nil {
 		return nil
 	}

@@ -13,9 +13,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newElect(conn *kafka.Connection) *cobra.Command {
@@ -57,7 +57,7 @@ restart it first: otherwise that log is set aside, and its last records are miss
 // elect runs elections in the named topics, or in all topics. It returns the number of partitions
 // with a new leader, and an error for each partition whose required election failed.
 func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) (elected int, failed []error, err error) {
-	topics, err := view.LookupTopics(ctx, adm, names...)
+	topics, err := adminclient.LookupTopics(ctx, adm, names...)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -69,7 +69,7 @@ func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) 
 	// partitions.
 	results, err := adm.ElectLeaders(ctx, how, topics.TopicsSet())
 	if err != nil {
-		return 0, nil, failure.Explain(err, "")
+		return 0, nil, clienterror.Explain(err, "")
 	}
 	for _, topic := range slices.Sorted(maps.Keys(results)) {
 		for _, n := range slices.Sorted(maps.Keys(results[topic])) {
@@ -77,7 +77,7 @@ func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) 
 			case r.Err == nil:
 				elected++
 			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed = append(failed, fmt.Errorf("elect a leader of %s-%d: %w", topic, n, failure.Explain(r.Err, r.ErrMessage)))
+				failed = append(failed, fmt.Errorf("elect a leader of %s-%d: %w", topic, n, clienterror.Explain(r.Err, r.ErrMessage)))
 			}
 		}
 	}

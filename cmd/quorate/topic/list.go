@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/replication"
 )
 
 func newList(conn *kafka.Connection) *cobra.Command {
@@ -24,7 +24,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				list, err := view.Topics(ctx, client, internal)
+				list, err := adminclient.Topics(ctx, client, internal)
 				if err != nil {
 					return err
 				}
@@ -39,9 +39,11 @@ func newList(conn *kafka.Connection) *cobra.Command {
 }
 
 // topicTable has a column for the replication only if it is not the same plain isr in every row.
-func topicTable(list []view.TopicSummary) (header []string, rows [][]any) {
+func topicTable(list []adminclient.TopicSummary) (header []string, rows [][]any) {
 	header = []string{"name", "partitions", "replicas", "id"}
-	if slices.ContainsFunc(list, func(t view.TopicSummary) bool { return t.Replication != replication.InSyncReplicas || t.Unsettled > 0 }) {
+	if slices.ContainsFunc(list, func(t adminclient.TopicSummary) bool {
+		return t.Replication != replication.InSyncReplicas || t.Unsettled > 0
+	}) {
 		header = append(header, "replication")
 	}
 	for _, t := range list {

@@ -15,19 +15,19 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/internal/reassignment"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // reassignPoll is the interval between checks for finished reassignments.
 const reassignPoll = 200 * time.Millisecond
 
-// reassignment holds the flags of `topic reassign`.
-type reassignment struct {
+// reassignCommand holds the flags of `topic reassign`.
+type reassignCommand struct {
 	conn        *kafka.Connection
 	from, to    int32
 	list        bool
@@ -38,7 +38,7 @@ type reassignment struct {
 }
 
 func newReassign(conn *kafka.Connection) *cobra.Command {
-	r := &reassignment{conn: conn}
+	r := &reassignCommand{conn: conn}
 	cmd := &cobra.Command{
 		Use:   "reassign [NAME...]",
 		Short: "Move the replicas of one broker to another",
@@ -72,7 +72,7 @@ command then changes nothing, unless you pass --accept-fewer-replicas.`,
 	return cmd
 }
 
-func (r *reassignment) check(cmd *cobra.Command) error {
+func (r *reassignCommand) check(cmd *cobra.Command) error {
 	moves := cmd.Flags().Changed("from") && cmd.Flags().Changed("to")
 	switch {
 	case r.list && r.cancel, (r.list || r.cancel) && (cmd.Flags().Changed("from") || cmd.Flags().Changed("to")):
@@ -85,7 +85,7 @@ func (r *reassignment) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+func (r *reassignCommand) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
 	switch {
 	case r.list:
 		return r.print(ctx, cmd, client, names)
@@ -128,11 +128,11 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 }
 
 // awaitChecks waits only if the broker is being emptied, because its disk may be erased next.
-func (r *reassignment) awaitChecks(cmd *cobra.Command, client *kgo.Client, names []string) error {
+func (r *reassignCommand) awaitChecks(cmd *cobra.Command, client *kgo.Client, names []string) error {
 	if !r.wait || len(names) > 0 {
 		return nil
 	}
-	return mover.AwaitChecks(cmd, client, r.conn.Timeout, r.from)
+	return reassignment.AwaitChecks(cmd, client, r.conn.Timeout, r.from)
 }
 
 // start moves the internal topics first, so that no user's topic has changed if the controller keeps their replicas.
@@ -149,11 +149,11 @@ func start(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssig
 func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {
 	resp, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, req)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	for _, p := range resp.Sorted() {
 		if p.Err != nil {
-			return fmt.Errorf("reassign %s-%d: %w", p.Topic, p.Partition, failure.Explain(p.Err, p.ErrMessage))
+			return fmt.Errorf("reassign %s-%d: %w", p.Topic, p.Partition, clienterror.Explain(p.Err, p.ErrMessage))
 		}
 	}
 	return nil
@@ -163,13 +163,13 @@ func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPar
 // answers an empty set of topics itself.
 func listReassignments(ctx context.Context, client *kgo.Client, names []string) ([]reassignRow, error) {
 	if len(names) > 0 {
-		if _, err := view.LookupTopics(ctx, kadm.NewClient(client), names...); err != nil {
+		if _, err := adminclient.LookupTopics(ctx, kadm.NewClient(client), names...); err != nil {
 			return nil, err
 		}
 	}
 	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client)
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	list := []reassignRow{}
 	for _, t := range resp.Topics {
@@ -183,10 +183,10 @@ func listReassignments(ctx context.Context, client *kgo.Client, names []string) 
 	slices.SortFunc(list, func(a, b reassignRow) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return list, failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	return list, clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func (r *reassignment) awaitEnd(ctx context.Context, client *kgo.Client, names []string) error {
+func (r *reassignCommand) awaitEnd(ctx context.Context, client *kgo.Client, names []string) error {
 	tick := time.NewTicker(reassignPoll)
 	defer tick.Stop()
 	for moving := 0; ; {
@@ -205,7 +205,7 @@ func (r *reassignment) awaitEnd(ctx context.Context, client *kgo.Client, names [
 	}
 }
 
-func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+func (r *reassignCommand) stop(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
 	left, err := listReassignments(ctx, client, names)
 	if err != nil {
 		return err
@@ -232,7 +232,7 @@ type reassignRow struct {
 	Removing  []int32 `json:"removing"`
 }
 
-func (r *reassignment) print(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+func (r *reassignCommand) print(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
 	left, err := listReassignments(ctx, client, names)
 	if err != nil {
 		return err

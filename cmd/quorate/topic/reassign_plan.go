@@ -10,23 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 // metadataLag is how long a broker may take to show a move that the controller has finished.
 const metadataLag = 20 * time.Second
 
 // plan returns the new assignments.
-func (r *reassignment) plan(ctx context.Context, client *kgo.Client, names []string) (kadm.AlterPartitionAssignmentsReq, error) {
+func (r *reassignCommand) plan(ctx context.Context, client *kgo.Client, names []string) (kadm.AlterPartitionAssignmentsReq, error) {
 	moving, err := listReassignments(ctx, client, names)
 	if err != nil {
 		return nil, err
 	}
-	topics, err := view.LookupTopics(ctx, kadm.NewClient(client), names...)
+	topics, err := adminclient.LookupTopics(ctx, kadm.NewClient(client), names...)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (r *reassignment) plan(ctx context.Context, client *kgo.Client, names []str
 }
 
 // assign replaces the broker in each partition, as that will be once its reassignment under way has finished.
-func (r *reassignment) assign(topics kadm.TopicDetails, moving []reassignRow) (req kadm.AlterPartitionAssignmentsReq, _ error) {
+func (r *reassignCommand) assign(topics kadm.TopicDetails, moving []reassignRow) (req kadm.AlterPartitionAssignmentsReq, _ error) {
 	var leaving kadm.AlterPartitionAssignmentsReq
 	for _, m := range moving {
 		leaving.Assign(m.Topic, m.Partition, m.Removing)
@@ -70,7 +70,7 @@ func (r *reassignment) assign(topics kadm.TopicDetails, moving []reassignRow) (r
 
 // target returns replicas with one broker replaced by another. A broker cannot hold two replicas,
 // so if the new broker already has one, the departing broker is not replaced.
-func (r *reassignment) target(replicas []int32) []int32 {
+func (r *reassignCommand) target(replicas []int32) []int32 {
 	out := slices.Clone(replicas)
 	switch at := slices.Index(out, r.from); {
 	case at < 0: // it is leaving already
@@ -83,11 +83,11 @@ func (r *reassignment) target(replicas []int32) []int32 {
 }
 
 // confirm tells moves that have finished from those that someone has cancelled.
-func (r *reassignment) confirm(ctx context.Context, client *kgo.Client, moves kadm.AlterPartitionAssignmentsReq) error {
+func (r *reassignCommand) confirm(ctx context.Context, client *kgo.Client, moves kadm.AlterPartitionAssignmentsReq) error {
 	for deadline := time.Now().Add(metadataLag); ; {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
 		if err != nil {
-			return failure.Explain(err, "")
+			return clienterror.Explain(err, "")
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // trimFlags holds the flags of `topic trim`.
@@ -76,11 +76,11 @@ func (t *trimFlags) offset() (int64, error) {
 }
 
 func (t *trimFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, name string, before int64) error {
-	topics, err := view.LookupTopics(ctx, adm, name)
+	topics, err := adminclient.LookupTopics(ctx, adm, name)
 	if err != nil {
 		return err
 	}
-	partitions, err := view.SelectPartitions(topics, t.partitions)
+	partitions, err := adminclient.SelectPartitions(topics, t.partitions)
 	if err != nil {
 		return err
 	}
@@ -93,13 +93,13 @@ func (t *trimFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Clien
 		deleted, err = adm.DeleteRecords(ctx, offsets)
 		return err
 	}); err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	var errs []error
 	list, rows := []trimRow{}, [][]any{}
 	for _, d := range deleted.Sorted() {
 		if d.Err != nil {
-			errs = append(errs, fmt.Errorf("trim %s, partition %d: %w", name, d.Partition, failure.Explain(d.Err, trimErrorMessage(d.Err))))
+			errs = append(errs, fmt.Errorf("trim %s, partition %d: %w", name, d.Partition, clienterror.Explain(d.Err, trimErrorMessage(d.Err))))
 			continue
 		}
 		list = append(list, trimRow{d.Topic, d.Partition, d.LowWatermark})

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newAbort(conn *kafka.Connection) *cobra.Command {
@@ -63,7 +63,7 @@ func abortTxn(ctx context.Context, cmd *cobra.Command, client *kgo.Client, id st
 		case err == nil:
 			return output.Line(cmd.OutOrStdout(), "aborted the transaction of %s", id)
 		case !errors.Is(err, kerr.ConcurrentTransactions): // otherwise its markers are being written
-			return failure.Of("abort the transaction of "+id, err)
+			return clienterror.Of("abort the transaction of "+id, err)
 		}
 		if !sleep.For(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("abort the transaction of %s: it is decided, but not every partition has a marker yet: %w", cli.Printable(id), ctx.Err())

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 type txnDescription struct {
@@ -68,9 +68,9 @@ func describeTxn(ctx context.Context, adm *kadm.Client, id string) (kadm.Describ
 	case errors.Is(x.Err, kerr.TransactionalIDNotFound):
 		return x, fmt.Errorf("there is no transactional id %q", id)
 	case err != nil:
-		return x, failure.Explain(err, "")
+		return x, clienterror.Explain(err, "")
 	case x.Err != nil:
-		return x, failure.Of("transactional id "+id, x.Err)
+		return x, clienterror.Of("transactional id "+id, x.Err)
 	}
 	return x, nil
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // hangingFlags select transactions that are open in a partition but unknown to every coordinator.
@@ -29,11 +29,11 @@ func (f *hangingFlags) register(cmd *cobra.Command) {
 func (f *hangingFlags) find(ctx context.Context, adm *kadm.Client) ([]kadm.DescribedProducer, error) {
 	producers, err := adm.DescribeProducers(ctx, nil)
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
-	known, err := adm.ListTransactions(ctx, nil, view.OpenTransactionStates())
+	known, err := adm.ListTransactions(ctx, nil, adminclient.OpenTransactionStates())
 	if err != nil {
-		return nil, failure.Explain(err, "")
+		return nil, clienterror.Explain(err, "")
 	}
 	ids := map[int64]string{}
 	for _, x := range known {
@@ -94,7 +94,7 @@ func abortHanging(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, f *
 			written.EachPartition(func(r kadm.TxnMarkersPartitionResponse) { err = r.Err })
 		}
 		if err != nil {
-			return fmt.Errorf("abort the transaction of producer %d in %s-%d: %w", p.ProducerID, p.Topic, p.Partition, failure.Explain(err, ""))
+			return fmt.Errorf("abort the transaction of producer %d in %s-%d: %w", p.ProducerID, p.Topic, p.Partition, clienterror.Explain(err, ""))
 		}
 		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "aborted the transaction of producer %d in %s-%d\n", p.ProducerID, p.Topic, p.Partition); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 type txnRow struct {
@@ -46,7 +46,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 				}
 				txns, err := adm.ListTransactions(ctx, nil, states)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
 				list, rows := []txnRow{}, [][]any{}
 				for _, x := range txns.Sorted() {

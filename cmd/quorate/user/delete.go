@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func newDelete(conn *kafka.Connection) *cobra.Command {
@@ -43,7 +43,7 @@ Its ACLs and quotas stay, and still apply to a token or a certificate with that 
 					req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: c.Mechanism})
 				}
 				if err := alterCredentials(ctx, broker, req); err != nil {
-					return failure.Of("delete user "+name, err)
+					return clienterror.Of("delete user "+name, err)
 				}
 				warnOfACLs(ctx, cmd, broker, name)
 				return output.Line(cmd.OutOrStdout(), "deleted user %s", name)
@@ -59,10 +59,10 @@ func warnOfACLs(ctx context.Context, cmd *cobra.Command, broker *kgo.Broker, nam
 	req.Operation, req.PermissionType, req.Principal = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAllow, new(acl.UserPrefix+name)
 	resp, err := req.RequestWith(ctx, broker)
 	if err == nil && resp.ErrorCode != kerr.SecurityDisabled.Code {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		cli.Warnf(cmd, "%v", failure.Of("list the ACLs of "+name, err))
+		cli.Warnf(cmd, "%v", clienterror.Of("list the ACLs of "+name, err))
 		return
 	}
 	grants := 0

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // userRow is a user as `user list` shows it.
@@ -29,7 +29,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				users, err := adm.DescribeUserSCRAMs(ctx)
 				if err != nil {
-					return failure.Explain(err, "")
+					return clienterror.Explain(err, "")
 				}
 				list := []userRow{}
 				var rows [][]any

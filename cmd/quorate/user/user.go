@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 )
 
 // NewCommand returns `quorate user`.
@@ -37,22 +37,22 @@ func credentialsOf(ctx context.Context, client *kgo.Client, name string) (*kgo.B
 	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: name}}
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return nil, nil, failure.Explain(err, "")
+		return nil, nil, clienterror.Explain(err, "")
 	}
 	if resp.ErrorCode != 0 || len(resp.Results) == 0 || resp.Results[0].ErrorCode == kerr.ResourceNotFound.Code {
-		return broker, nil, failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		return broker, nil, clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	result := resp.Results[0]
-	return broker, result.CredentialInfos, failure.ExplainCode(result.ErrorCode, result.ErrorMessage)
+	return broker, result.CredentialInfos, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage)
 }
 
 func alterCredentials(ctx context.Context, broker *kgo.Broker, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return failure.Explain(err, "")
+		return clienterror.Explain(err, "")
 	}
 	for _, result := range resp.Results {
-		err = errors.Join(err, failure.ExplainCode(result.ErrorCode, result.ErrorMessage))
+		err = errors.Join(err, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage))
 	}
 	return err
 }

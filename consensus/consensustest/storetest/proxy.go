@@ -9,7 +9,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/quorate/quorate/consensus/consensustest/internal/redirect"
+	"github.com/quorate/quorate/consensus/consensustest/internal/storeproxy"
 	"github.com/quorate/quorate/consensus/sdk/stored"
 )
 
@@ -47,7 +47,7 @@ type volume struct{ requests, answers int }
 func (t *trial) connectByProxy(ctx context.Context, key string) (stored.Store, *proxy, error) {
 	p := &proxy{passed: map[string]volume{}}
 	var listenErr error
-	options, err := redirect.Options(t.options, t.schema, func(target string) string {
+	options, err := storeproxy.Options(t.options, t.schema, func(target string) string {
 		address, err := p.listen(target)
 		listenErr = errors.Join(listenErr, err)
 		return address

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus/sdk/logstore"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 	"github.com/quorate/quorate/consensus/sdk/snapshot"
 )
@@ -32,7 +32,7 @@ const (
 // Log is a replica's log as the algorithm sees it. A change is visible at once and is written in the background.
 type Log struct {
 	group   uint64
-	stored  seam.Log
+	stored  replicaio.Log
 	members *Members
 
 	batchBytes int // limits the result of Entries
@@ -56,7 +56,7 @@ type write struct {
 	state bool   // it has a new term or vote
 }
 
-func newLog(group uint64, stored seam.Log, members *Members) *Log {
+func newLog(group uint64, stored replicaio.Log, members *Members) *Log {
 	info, _ := stored.Info(group)
 	return &Log{
 		group: group, stored: stored, members: members, batchBytes: batchBytes,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // loop owns a group's algorithm, log and members. Other goroutines reach it through its inbox, and read its view.
@@ -26,7 +26,7 @@ type loop struct {
 	inbox        *inbox
 	outbox       outbox
 	sendSnapshot func(to, term uint64)
-	store        seam.Store
+	store        replicaio.Store
 	view         *view
 	logger       *slog.Logger
 }

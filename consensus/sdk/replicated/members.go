@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/peers"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // Members is a group's membership as the algorithm sees it.
@@ -45,7 +45,7 @@ func (h history) at(index uint64) configuration {
 
 func (h history) latest() configuration { return h.at(^uint64(0)) }
 
-func recoverMembers(self, group uint64, stored seam.Log) (*Members, error) {
+func recoverMembers(self, group uint64, stored replicaio.Log) (*Members, error) {
 	m := &Members{self: self}
 	info, _ := stored.Info(group)
 	if info.Mark.Index > 0 {

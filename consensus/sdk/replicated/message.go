@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate/consensus/sdk/peers"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // message is what one Send puts on the wire. Integers are little endian:
@@ -67,7 +67,7 @@ func (m *message) Spill() peers.Message {
 // spilled is a queued message whose entries are read from the log when its turn comes.
 type spilled struct {
 	body                         []byte
-	stored                       seam.Log
+	stored                       replicaio.Log
 	group, first, last, lastTerm uint64
 }
 

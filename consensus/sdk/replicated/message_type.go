@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// CheckMessage implements seam.Backend. Package json drops fields without an error, and an algorithm that misses one
+// CheckMessage implements replicaio.Backend. Package json drops fields without an error, and an algorithm that misses one
 // merely elects no leader.
 func (*backend[M]) CheckMessage() error {
 	t, c := reflect.TypeFor[M](), typeCheck{seen: map[sentType]bool{}}

@@ -9,11 +9,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/queue"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
-// FirstWrite implements seam.Backend.
+// FirstWrite implements replicaio.Backend.
 func (*backend[M]) FirstWrite(self uint64, spec consensus.GroupSpec) (seglog.Write, error) {
 	w := seglog.Write{Group: uint64(spec.ID), State: new(seglog.State)}
 	switch spec.Mode {
@@ -47,7 +47,7 @@ func (b *backend[M]) openStored(spec consensus.GroupSpec) (*logstore.Group, erro
 	return b.store.Group(spec.ID, spec.Tuning)
 }
 
-// groupStore implements seam.Store on a real disk.
+// groupStore implements replicaio.Store on a real disk.
 type groupStore struct {
 	*logstore.Group
 	store *logstore.Store
@@ -58,7 +58,7 @@ func (s groupStore) Submit(t logstore.Task) { s.store.Submit(t) }
 func (groupStore) Discard(in *logstore.Received) error { return in.Discard() }
 
 // recoverLoop returns a loop without an algorithm. It does not use m's network yet.
-func recoverLoop(m seam.Machine) (_ *loop, err error) {
+func recoverLoop(m replicaio.Machine) (_ *loop, err error) {
 	l := &loop{electionTicks: m.ElectionTicks, inbox: newInbox(), view: new(view), store: m.Store, logger: m.Logger}
 	if l.members, err = recoverMembers(m.ID, uint64(m.Group), m.Log); err != nil {
 		return nil, fmt.Errorf("%w: read the members: %w", consensus.ErrStorageFailed, err)
@@ -73,7 +73,7 @@ func recoverLoop(m seam.Machine) (_ *loop, err error) {
 }
 
 // startAlgorithm connects a recovered loop to m's network and gives it an algorithm.
-func (b *backend[M]) startAlgorithm(l *loop, m seam.Machine) Algorithm[M] {
+func (b *backend[M]) startAlgorithm(l *loop, m replicaio.Machine) Algorithm[M] {
 	l.outbox.link, l.sendSnapshot = m.Link, m.SendSnapshot
 	l.deliver()
 	l.publish(true)
@@ -91,7 +91,7 @@ func (b *backend[M]) startGroup(spec consensus.GroupSpec) (*group, error) {
 		return nil, err
 	}
 	timing := b.start.Timing
-	m := seam.Machine{
+	m := replicaio.Machine{
 		ID: b.start.ReplicaID, Group: spec.ID, ElectionTicks: int(timing.ElectionTimeout / timing.Heartbeat), BatchBytes: batchBytes,
 		Options: b.start.Options, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Logger: b.log.With("group", uint64(spec.ID)),
 		Log: b.store.Log(), Store: groupStore{stored, b.store},

@@ -1,10 +1,10 @@
 package replicated
 
-import "github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+import "github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 
 // outbox holds a replica's messages back while its term or vote is not on disk (rule S1).
 type outbox struct {
-	link seam.Link
+	link replicaio.Link
 	held []addressed
 }
 

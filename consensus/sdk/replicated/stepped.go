@@ -5,13 +5,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
-var _ seam.Backend = (*backend[struct{}])(nil)
+var _ replicaio.Backend = (*backend[struct{}])(nil)
 
-// StartStepped implements seam.Backend.
-func (b *backend[M]) StartStepped(m seam.Machine) (seam.Replica, error) {
+// StartStepped implements replicaio.Backend.
+func (b *backend[M]) StartStepped(m replicaio.Machine) (replicaio.Replica, error) {
 	l, err := recoverLoop(m)
 	if err != nil {
 		return nil, err
@@ -19,13 +19,13 @@ func (b *backend[M]) StartStepped(m seam.Machine) (seam.Replica, error) {
 	return &stepped[M]{inbox: l.inbox, algorithm: b.startAlgorithm(l, m), loop: l}, nil
 }
 
-// ParseMessage implements seam.Backend.
+// ParseMessage implements replicaio.Backend.
 func (*backend[M]) ParseMessage(data []byte) ([]byte, []Entry, error) {
 	m, err := parseMessage(data)
 	return m.body, m.entries, err
 }
 
-// stepped implements seam.Replica. It fills the loop's inbox as group and receiver do, but never waits.
+// stepped implements replicaio.Replica. It fills the loop's inbox as group and receiver do, but never waits.
 type stepped[M any] struct {
 	receiver[M]
 	loop *loop
@@ -60,7 +60,7 @@ func (s *stepped[M]) ChangeMembers(change consensus.Change) {
 }
 
 func (s *stepped[M]) HandOver(to uint64) {
-	s.inbox.call(func(l *loop) { _ = l.handOver(to) }) // see seam.Replica
+	s.inbox.call(func(l *loop) { _ = l.handOver(to) }) // see replicaio.Replica
 }
 
 func (s *stepped[M]) Turn(ticked bool) bool {
@@ -74,11 +74,11 @@ func (s *stepped[M]) Turn(ticked bool) bool {
 
 func (s *stepped[M]) Close() { s.loop.closeAlgorithm() }
 
-func (s *stepped[M]) State() seam.State {
+func (s *stepped[M]) State() replicaio.State {
 	l := s.loop
 	reported, _ := l.view.leadership.Get()
 	c := l.members.history.latest()
-	return seam.State{
+	return replicaio.State{
 		Term: l.log.state.Term, Vote: l.log.state.Vote, Leader: l.role.leader, Role: l.role.is, Reported: reported,
 		Last: l.log.last(), Durable: l.log.durable, Committed: l.log.committed,
 		ConfigIndex: c.Index, Members: c.Members, Voters: l.members.voters,

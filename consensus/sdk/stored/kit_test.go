@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/test/slow"
 )
 
-func runKit(t *testing.T, newDriver func() Driver[struct{}], only ...string) *kit.Report {
+func runKit(t *testing.T, newDriver func() Driver[struct{}], only ...string) *conformance.Report {
 	t.Helper()
-	front := kit.InProcess{New: func() consensus.Backend { return New(newDriver()) }}
-	o := kit.Options{Level: 2, Quick: true, Seed: 1, Dir: t.TempDir(), Topics: kit.TopicsChecked, OnlyAny: only, Parallel: 4}
-	report, err := kit.Run(t.Context(), front, o, func(kit.Result) {})
+	front := conformance.InProcess{New: func() consensus.Backend { return New(newDriver()) }}
+	o := conformance.Options{Level: 2, Quick: true, Seed: 1, Dir: t.TempDir(), Topics: conformance.TopicsChecked, OnlyAny: only, Parallel: 4}
+	report, err := conformance.Run(t.Context(), front, o, func(conformance.Result) {})
 	if err != nil {
 		t.Fatal(err)
 	}

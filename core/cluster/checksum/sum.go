@@ -1,7 +1,7 @@
 // Package checksum lets the replicas of a log notice that its consensus backend has given them different entries.
 //
 // A proposer puts the running [Sum] of the log into each entry, and a replica checks it before it applies the entry. A
-// replica also keeps its recent states in a [Trail], which package divergence compares with those of its peers. Either
+// replica also keeps its recent states in a [Trail], which package corruptioncheck compares with those of its peers. Either
 // check ends in a [Stop], which every replica of the log obeys. The package does no I/O. ADR 28 has the reasons.
 package checksum
 

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -34,7 +34,7 @@ type Controller struct {
 
 	stepDownHistory stepDownHistory
 	// looping lasts for one iteration of the term's loop, and proposing for one proposal.
-	looping, proposing vitals.Step
+	looping, proposing grayfailure.Step
 	// uncommitted is the last proposal, unless that has been committed.
 	uncommitted atomic.Pointer[proposed]
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -51,7 +51,9 @@ func TestBrokerThatHungUpIsProbedUntilItIsHeard(t *testing.T) {
 
 func TestSlowDiskGetsTimeToFindANewController(t *testing.T) {
 	cfg := testConfig(1)
-	cfg.Oversight = &Oversight{Verdict: func() *vitals.Verdict { return &vitals.Verdict{SlowDisk: map[int32]bool{2: true, 3: true, 4: true}} }}
+	cfg.Oversight = &Oversight{Verdict: func() *grayfailure.Verdict {
+		return &grayfailure.Verdict{SlowDisk: map[int32]bool{2: true, 3: true, 4: true}}
+	}}
 	live := newLiveness(cfg, epoch0)
 	live.hear(3, epoch0.Add(1))
 	live.beginProbe(4, epoch0)

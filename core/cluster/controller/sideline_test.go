@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -51,34 +51,34 @@ func TestOffloadChange(t *testing.T) {
 func TestRule(t *testing.T) {
 	const probation = 5 * time.Second
 	out := metadata.Broker{Sidelined: "ill", Sidelinings: 3}
-	finding := func(id int32, kind vitals.Kind) []vitals.Finding {
-		return []vitals.Finding{{Broker: id, Kind: kind, Cause: "ill"}}
+	finding := func(id int32, kind grayfailure.Kind) []grayfailure.Finding {
+		return []grayfailure.Finding{{Broker: id, Kind: kind, Cause: "ill"}}
 	}
 	for _, c := range []struct {
 		name       string
 		first      metadata.Broker
-		findings   []vitals.Finding
+		findings   []grayfailure.Finding
 		calm, well time.Duration // of broker 1; 0: not well
 		want       string
 	}{
-		{name: "the first time", findings: finding(1, vitals.KindLossy), want: "1 ill 1"},
-		{name: "a relapse", first: metadata.Broker{Sidelinings: 3}, findings: finding(1, vitals.KindStalled), want: "1 ill 4"},
-		{name: "after two calm minutes", first: metadata.Broker{Sidelinings: 3}, findings: finding(1, vitals.KindStalled), calm: 2 * time.Minute, want: "1 ill 2"},
-		{name: "the longest probation", first: metadata.Broker{Sidelinings: 8}, findings: finding(1, vitals.KindStalled), want: "1 ill 8"},
-		{name: "fenced since the verdict", first: metadata.Broker{Fenced: true}, findings: finding(1, vitals.KindStalled)},
-		{name: "its followers are catching up", findings: []vitals.Finding{{Broker: 1, HandingOver: true}}},
-		{name: "still ill", first: out, findings: finding(1, vitals.KindStalled)},
+		{name: "the first time", findings: finding(1, grayfailure.KindLossy), want: "1 ill 1"},
+		{name: "a relapse", first: metadata.Broker{Sidelinings: 3}, findings: finding(1, grayfailure.KindStalled), want: "1 ill 4"},
+		{name: "after two calm minutes", first: metadata.Broker{Sidelinings: 3}, findings: finding(1, grayfailure.KindStalled), calm: 2 * time.Minute, want: "1 ill 2"},
+		{name: "the longest probation", first: metadata.Broker{Sidelinings: 8}, findings: finding(1, grayfailure.KindStalled), want: "1 ill 8"},
+		{name: "fenced since the verdict", first: metadata.Broker{Fenced: true}, findings: finding(1, grayfailure.KindStalled)},
+		{name: "its followers are catching up", findings: []grayfailure.Finding{{Broker: 1, HandingOver: true}}},
+		{name: "still ill", first: out, findings: finding(1, grayfailure.KindStalled)},
 		{name: "on probation", first: out, well: 19 * time.Second},
 		{name: "after the probation", first: out, well: 20 * time.Second, want: "1  0"},
-		{name: "another fails", first: out, findings: finding(2, vitals.KindStalled), well: 1, want: "2 ill 1, 1  0"},
-		{name: "lost packets follow the load", first: out, findings: finding(2, vitals.KindLossy), well: 1},
+		{name: "another fails", first: out, findings: finding(2, grayfailure.KindStalled), well: 1, want: "2 ill 1, 1  0"},
+		{name: "lost packets follow the load", first: out, findings: finding(2, grayfailure.KindLossy), well: 1},
 	} {
 		c.first.ID = 1
 		wellFor := map[int32]time.Duration{}
 		if c.well > 0 {
 			wellFor[1] = c.well
 		}
-		verdict := &vitals.Verdict{Findings: c.findings, CalmFor: map[int32]time.Duration{1: c.calm}}
+		verdict := &grayfailure.Verdict{Findings: c.findings, CalmFor: map[int32]time.Duration{1: c.calm}}
 		var got []string
 		for _, rec := range rule([]*metadata.Broker{&c.first, {ID: 2}, {ID: 3}}, verdict, wellFor, probation) {
 			got = append(got, fmt.Sprintf("%d %s %d", rec.ID, *rec.Sidelined, rec.Sidelinings))

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -167,7 +167,7 @@ func (c *Controller) stepDownInput(rested bool, patience time.Duration, now time
 		}
 		s.others = append(s.others, v)
 	}
-	s.replaceable = verdict.SuccessorCanWin(vitals.Election{
+	s.replaceable = verdict.SuccessorCanWin(grayfailure.Election{
 		Leader: c.cfg.BrokerID, Voters: brokerIDs(voters), Unfit: true,
 		Up: func(id int32) bool { return isUnfenced(img, id) && (verdict.Well[id] || !missing(id)) },
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 )
 
 const testProbation = 5 * time.Second
@@ -23,12 +23,12 @@ type overseer struct {
 	restarts  atomic.Int32
 }
 
-func (o *overseer) verdict() *vitals.Verdict {
-	v := &vitals.Verdict{Well: map[int32]bool{1: true, 2: true, 3: true}}
+func (o *overseer) verdict() *grayfailure.Verdict {
+	v := &grayfailure.Verdict{Well: map[int32]bool{1: true, 2: true, 3: true}}
 	v.Recovered = v.Well
 	if id := o.ill.Load(); id != 0 {
 		delete(v.Well, id)
-		v.Findings = []vitals.Finding{{Broker: id, Kind: vitals.KindStalled, Cause: "its disk hangs"}}
+		v.Findings = []grayfailure.Finding{{Broker: id, Kind: grayfailure.KindStalled, Cause: "its disk hangs"}}
 	}
 	return v
 }

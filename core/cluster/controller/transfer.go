@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 )
 
 // GuardTransfers wraps the client for an operator's commands, so that it refuses to end a leadership that no successor
@@ -34,7 +34,7 @@ func (c *Controller) mayTransfer() bool {
 	if o == nil || len(o.Voters()) == 1 {
 		return true
 	}
-	return o.Verdict().SuccessorCanWin(vitals.Election{
+	return o.Verdict().SuccessorCanWin(grayfailure.Election{
 		Leader: c.cfg.BrokerID, Voters: brokerIDs(o.Voters()),
 		Up: func(id int32) bool { return isUnfenced(img, id) },
 	})

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/protocol"
 )
@@ -30,7 +30,7 @@ type env struct {
 	images Images
 	timers *coordinator.Timers
 	log    *slog.Logger
-	quiet  quiet.Limiter
+	quiet  logratelimit.Limiter
 	groups *directory
 }
 

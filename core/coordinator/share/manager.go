@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -18,7 +18,7 @@ type Manager struct {
 	store    Store
 	log      *slog.Logger
 	metrics  *metrics
-	quiet    quiet.Limiter
+	quiet    logratelimit.Limiter
 
 	stopping context.Context // ends the writers and couriers
 	stop     context.CancelFunc

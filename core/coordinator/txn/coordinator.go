@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -42,7 +42,7 @@ type Coordinator struct {
 	ids     *producerIDs // the source of newID
 	shards  *coordinator.Shards[*machine]
 	log     *slog.Logger
-	quiet   quiet.Limiter
+	quiet   logratelimit.Limiter
 	metrics *metrics
 
 	exhausted func(id string) bool // may be nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/coordinator"
 )
 
@@ -21,7 +21,7 @@ type machine struct {
 	timers  *coordinator.Timers
 	finish  func(context.Context, decision) // writes markers, then records completion; does not block
 	log     *slog.Logger
-	quiet   quiet.Limiter
+	quiet   logratelimit.Limiter
 	metrics *metrics
 
 	ids    map[string]*producer

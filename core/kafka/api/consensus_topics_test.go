@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/protocol"
 )
 

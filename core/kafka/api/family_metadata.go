@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 )
 
 // metadataAPI describes brokers, topics and leaders.
@@ -19,7 +19,7 @@ type metadataAPI struct {
 	quotas     *throttler
 	creator    *topicCreator
 	log        *slog.Logger
-	quiet      quiet.Limiter
+	quiet      logratelimit.Limiter
 }
 
 func (a *metadataAPI) entries(p *pipeline) []entry {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/replication/replica"
 )
@@ -21,7 +21,7 @@ type produceAPI struct {
 	auth           *authorizer
 	quotas         *throttler
 	log            *slog.Logger
-	quiet          quiet.Limiter
+	quiet          logratelimit.Limiter
 	requestTimeout time.Duration
 }
 

@@ -1,8 +1,8 @@
 package api
 
 import (
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 // countHidden lets a client that may describe the cluster see an outage of topics whose names it may not see.

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -26,7 +26,7 @@ const maxFaultText = 16 << 10
 type produceResults struct {
 	req   *protocol.ProduceRequest
 	log   *slog.Logger
-	quiet *quiet.Limiter
+	quiet *logratelimit.Limiter
 	hints leaderHints
 	resp  protocol.ProduceResponse
 	waits protocol.Pieces[produceWait]
@@ -65,7 +65,7 @@ func (w *produceWait) await(ctx context.Context, acks int16, deadline time.Time)
 // appendFunc appends the records of one partition.
 type appendFunc func(*produceTopic, *protocol.ProducePartition) (replica.Appended, *replica.Partition, error)
 
-func newProduceResults(req *protocol.ProduceRequest, hints leaderHints, log *slog.Logger, limiter *quiet.Limiter) produceResults {
+func newProduceResults(req *protocol.ProduceRequest, hints leaderHints, log *slog.Logger, limiter *logratelimit.Limiter) produceResults {
 	return produceResults{req: req, log: log, quiet: limiter, hints: hints, resp: protocol.ProduceResponse{Version: req.Version}}
 }
 

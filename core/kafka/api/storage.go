@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
@@ -23,7 +23,7 @@ type storageCall struct {
 func (a *storageAPI) calls() []storageCall {
 	return []storageCall{
 		onStorage(adminapi.Call[struct{}, enforcedReport](adminapi.Describe), a.describeEnforced),
-		onStorage(causes.Describe, a.describeVitals),
+		onStorage(diagnosis.Describe, a.describeVitals),
 		onStorage(adminapi.ListAside, a.listAside),
 		onStorage(adminapi.ReadAside, a.readAside),
 		onStorage(adminapi.RemoveAside, a.removeAside),

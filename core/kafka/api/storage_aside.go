@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
@@ -54,7 +54,7 @@ func (a *storageAPI) findAside(c access, name string, o acl.Operation) (adminapi
 }
 
 func asideError(err error) error {
-	if errors.Is(err, aside.ErrUnknown) || errors.Is(err, aside.ErrUnreadable) {
+	if errors.Is(err, quarantine.ErrUnknown) || errors.Is(err, quarantine.ErrUnreadable) {
 		return protocol.Errorf(protocol.InvalidRequest, "%v", err)
 	}
 	return err

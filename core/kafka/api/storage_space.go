@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/core/storage/space"
+	"github.com/quorate/quorate/core/storage/diskquota"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -13,7 +13,7 @@ const namedTopics = 3
 
 func (a *storageAPI) spaceOf(c access) adminapi.Space {
 	r := a.replicas.Space()
-	s := adminapi.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= space.Full, Resume: r.Resume}
+	s := adminapi.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= diskquota.Full, Resume: r.Resume}
 	if r.Limited {
 		s.Limit = r.Policy.Limit
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/protocol"
@@ -23,7 +23,7 @@ type topicCreator struct {
 	forwarder         *forwarder
 	mirrors           *mirror.Service
 	log               *slog.Logger
-	quiet             quiet.Limiter
+	quiet             logratelimit.Limiter
 	offsetsPartitions int32
 	transactions      InternalTopic
 

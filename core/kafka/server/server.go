@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 )
 
 // Server accepts connections and serves them with a Handler.
@@ -21,7 +21,7 @@ type Server struct {
 	cfg     Config
 	handler Handler
 	log     *slog.Logger
-	quiet   quiet.Limiter
+	quiet   logratelimit.Limiter
 	metrics *metrics
 	memory  [2]*memory    // by Kind: clients cannot starve the cluster
 	lastID  atomic.Uint64 // the last Session.ID assigned

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
@@ -100,7 +100,7 @@ func readDefinitions(path string) (definitions, error) {
 }
 
 // find returns the definition of a generation. A recovery or restore turns any generation into number 0.
-func (all definitions) find(g chain.Generation) (definition, bool) {
+func (all definitions) find(g metalog.Generation) (definition, bool) {
 	i := slices.IndexFunc(all, func(d definition) bool { return d.Backend == g.Backend && d.Generation == g.Number })
 	if i < 0 && g.Number == 0 {
 		i = slices.IndexFunc(all, func(d definition) bool { return d.Backend == g.Backend })
@@ -112,7 +112,7 @@ func (all definitions) find(g chain.Generation) (definition, bool) {
 }
 
 // write keeps the definitions of the generations in use.
-func (all definitions) write(dataDir string, inUse []chain.Generation) error {
+func (all definitions) write(dataDir string, inUse []metalog.Generation) error {
 	var kept definitions
 	for _, g := range inUse {
 		if d, ok := all.find(g); ok {
@@ -144,7 +144,7 @@ func (all definitions) writeTo(path string) error {
 }
 
 // fromFile returns the configuration's definition of a backend, with the port of consensus/peer.
-func fromFile(cfg configs.Config, g chain.Generation) (definition, error) {
+func fromFile(cfg configs.Config, g metalog.Generation) (definition, error) {
 	b, ok := cfg.Definition(g.Backend)
 	d := definition{
 		Generation: g.Number, Backend: g.Backend, External: executable(b.External), Options: b.Options,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/startup"
 )
@@ -84,13 +84,13 @@ func (r resolver) successors() (all []definition) {
 	sections := slices.Sorted(maps.Values(r.cfg.TopicBackends()))
 	plugins := slices.DeleteFunc(slices.Clone(sections), configs.IsBuiltIn)
 	for _, name := range sections {
-		if slices.ContainsFunc(r.logs.All(), func(g chain.Generation) bool { return configs.SectionOf(g.Backend) == name }) {
+		if slices.ContainsFunc(r.logs.All(), func(g metalog.Generation) bool { return configs.SectionOf(g.Backend) == name }) {
 			if configs.IsBuiltIn(name) {
 				continue
 			}
 			name = configs.ForPlugin(name, "next") // another plugin may take over the section
 		}
-		d, err := r.merged(chain.Generation{Number: r.logs.Highest + 1, Backend: name})
+		d, err := r.merged(metalog.Generation{Number: r.logs.Highest + 1, Backend: name})
 		if err != nil {
 			continue // the configuration does not define it
 		}

@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
 )
 
-// Metadata launches the backends of a node's metadata log, and keeps their directories. It implements chain.Node.
+// Metadata launches the backends of a node's metadata log, and keeps their directories. It implements metalog.Node.
 type Metadata struct {
 	Launcher
-	// Moving is [identity.Keeper.Moving], or nil. Set it before the first launch.
+	// Moving is [bootstrap.Keeper.Moving], or nil. Set it before the first launch.
 	Moving func(generation uint64) (all, absent []consensus.Member)
 
 	processes processes
@@ -34,12 +34,12 @@ type Metadata struct {
 // NewMetadata returns a Metadata that has launched nothing yet.
 func NewMetadata(l Launcher) *Metadata { return &Metadata{Launcher: l} }
 
-// Launch implements chain.Node.
-func (md *Metadata) Launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode) (chain.Backend, error) {
+// Launch implements metalog.Node.
+func (md *Metadata) Launch(ctx context.Context, g metalog.Generation, mode consensus.OpenMode) (metalog.Backend, error) {
 	return md.launchGeneration(ctx, g, mode, md.start)
 }
 
-func (md *Metadata) launchGeneration(ctx context.Context, g chain.Generation, mode consensus.OpenMode, start starter) (_ chain.Backend, err error) {
+func (md *Metadata) launchGeneration(ctx context.Context, g metalog.Generation, mode consensus.OpenMode, start starter) (_ metalog.Backend, err error) {
 	cfg := md.Config.Current()
 	p := &member{Generation: g}
 	configured, _ := cfg.Definition(g.Backend)
@@ -94,7 +94,7 @@ func (md *Metadata) launchGeneration(ctx context.Context, g chain.Generation, mo
 }
 
 // prepare returns how to run a generation's backend, with certificates that it has just read.
-func (md *Metadata) prepare(ctx context.Context, cfg configs.Config, g chain.Generation, mode consensus.OpenMode) (definition, host.Spec, error) {
+func (md *Metadata) prepare(ctx context.Context, cfg configs.Config, g metalog.Generation, mode consensus.OpenMode) (definition, host.Spec, error) {
 	r, err := md.resolver(cfg)
 	if err != nil {
 		return definition{}, host.Spec{}, err
@@ -150,7 +150,7 @@ func (md *Metadata) accept(d definition, plugin consensus.Description, mode cons
 }
 
 // redefine returns how to restart a generation's plugin. runDir is that of its process, and is free while that is down.
-func (md *Metadata) redefine(ctx context.Context, cfg configs.Config, g chain.Generation, runDir string) (definition, error) {
+func (md *Metadata) redefine(ctx context.Context, cfg configs.Config, g metalog.Generation, runDir string) (definition, error) {
 	r, err := md.resolver(cfg)
 	if err != nil {
 		return definition{}, err
@@ -208,8 +208,8 @@ func (md *Metadata) outdated(name string) bool {
 	return !reflect.DeepEqual(started, now)
 }
 
-// Save implements chain.Node.
-func (md *Metadata) Save(s chain.State) error {
+// Save implements metalog.Node.
+func (md *Metadata) Save(s metalog.State) error {
 	if err := md.Dir.SetGenerations(s); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
@@ -39,7 +39,7 @@ func resolverAtStart(cfg configs.Config) (resolver, error) {
 }
 
 // merged returns the configuration's definition of a generation's backend, completed with the remembered one.
-func (r resolver) merged(g chain.Generation) (definition, error) {
+func (r resolver) merged(g metalog.Generation) (definition, error) {
 	d, err := fromFile(r.cfg, g)
 	d.PortOffset = r.portOffset(g)
 	known, ok := r.remembered.find(g)
@@ -50,7 +50,7 @@ func (r resolver) merged(g chain.Generation) (definition, error) {
 }
 
 // portOffset returns the distance between the port of a generation's backend and that of consensus/peer.
-func (r resolver) portOffset(g chain.Generation) int {
+func (r resolver) portOffset(g metalog.Generation) int {
 	if g.Backend == r.logs.First {
 		return 0
 	}
@@ -65,7 +65,7 @@ func (r resolver) portOffset(g chain.Generation) int {
 }
 
 // define is like merged, but asks a plugin if the configuration may be meant for another.
-func (r resolver) define(ctx context.Context, g chain.Generation) (definition, error) {
+func (r resolver) define(ctx context.Context, g metalog.Generation) (definition, error) {
 	d, err := r.merged(g)
 	if err != nil || configs.IsBuiltIn(g.Backend) {
 		return d, err

@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -24,7 +24,7 @@ type plugin interface {
 type Launcher struct {
 	Config       *Config
 	Dir          *datadir.Dir
-	Certificates *certificates.Watcher
+	Certificates *certreload.Watcher
 	Log          *slog.Logger
 	// BuiltIn constructs the backends of this binary, so that they can be queried without a process. It may be nil.
 	BuiltIn map[string]func() consensus.Backend
@@ -115,13 +115,13 @@ func (p *process) Run(ctx context.Context) error {
 
 // Restart kills the backend's process, which is then started again. A backend that runs in this process is left as it is.
 func (p *process) Restart(why error) {
-	if b, ok := p.plugin.(chain.Restarter); ok {
+	if b, ok := p.plugin.(metalog.Restarter); ok {
 		b.Restart(why)
 	}
 }
 
 // Stop stops a backend that has been launched but not run.
-func Stop(ctx context.Context, backend chain.Backend) error {
+func Stop(ctx context.Context, backend metalog.Backend) error {
 	ended, stop := context.WithCancel(ctx)
 	stop()
 	return backend.Run(ended)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -16,11 +16,11 @@ const reloadWait = 10 * time.Second
 
 // watchPluginTLS passes renewed certificates to a backend that was started with initial, until the result
 // is called.
-func watchPluginTLS(key string, c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) (stop func()) {
+func watchPluginTLS(key string, c configs.PeerTLS, initial *consensus.PeerTLS, certs *certreload.Watcher, backend consensus.Client) (stop func()) {
 	if initial == nil || !c.Enabled() {
 		return func() {}
 	}
-	m := certificates.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}
+	m := certreload.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}
 	return certs.AddPeer(key, c, m, func(ctx context.Context, fresh *consensus.PeerTLS) error {
 		ctx, cancel := context.WithTimeout(ctx, reloadWait)
 		defer cancel()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
 )
@@ -75,7 +75,7 @@ func TestWhichBuildRuns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
-			g := chain.Generation{Backend: "mine"}
+			g := metalog.Generation{Backend: "mine"}
 			known := s.storeData(g, section(s.Plugin("old", "multi"), 2))
 			s.WriteConfig(tt.change(s))
 			cfg, err := s.Load()
@@ -123,7 +123,7 @@ func TestWhichBuildRuns(t *testing.T) {
 }
 
 // storeData makes a data directory in which the backend of a config file has topics, and returns its definition.
-func (s *site) storeData(g chain.Generation, file string) definition {
+func (s *site) storeData(g metalog.Generation, file string) definition {
 	s.WriteConfig(file)
 	cfg, err := s.Load()
 	s.Must(err)

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
@@ -29,7 +29,7 @@ const snapshotBytes = 16 << 20
 // consensus/peer. The replica id comes from the data directory, and defaults to the node's id. HostSpec
 // creates no directory.
 func HostSpec(cfg configs.Config) (host.Spec, error) {
-	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
+	d, err := fromFile(cfg, metalog.Generation{Backend: cfg.Consensus.Backend})
 	if err != nil {
 		return host.Spec{}, err
 	}
@@ -39,7 +39,7 @@ func HostSpec(cfg configs.Config) (host.Spec, error) {
 // ConfiguredSpec is like HostSpec, but leaves out the options that a built-in backend has left in the file, as a start
 // would. It may start a plugin to query it.
 func ConfiguredSpec(ctx context.Context, cfg configs.Config) (host.Spec, error) {
-	g := chain.Generation{Backend: cfg.Consensus.Backend}
+	g := metalog.Generation{Backend: cfg.Consensus.Backend}
 	d, err := resolver{cfg: cfg, logs: datadir.Generations{First: g.Backend}}.define(ctx, g)
 	if err != nil {
 		return host.Spec{}, err
@@ -83,7 +83,7 @@ func hostSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	}
 	spec, err := replicaSpec(cfg, d, peer, incarnation)
 	spec.RunDir, spec.Groups = filepath.Join(dir, "run"), []consensus.GroupSpec{metadataGroup(cfg)}
-	spec.Start.DataDir = datadir.LogDirOf(dir, chain.Generation{Number: d.Generation, Backend: d.Backend})
+	spec.Start.DataDir = datadir.LogDirOf(dir, metalog.Generation{Number: d.Generation, Backend: d.Backend})
 	return spec, err
 }
 
@@ -118,9 +118,9 @@ func replicaSpec(cfg configs.Config, d definition, peer configs.Peer, incarnatio
 // so that no other program can use its port.
 func peerIdentity(cfg configs.Config, peer configs.Peer) (*consensus.PeerTLS, error) {
 	if !peer.TLS.Enabled() && cfg.Single() && cfg.NeedsPeerTLS() {
-		return certificates.Temporary()
+		return certreload.Temporary()
 	}
-	return certificates.ReadPeer(peer.TLS)
+	return certreload.ReadPeer(peer.TLS)
 }
 
 func peerOf(cfg configs.Config, d definition) (configs.Peer, error) {
@@ -181,10 +181,10 @@ func AsRunning(ctx context.Context, cfg configs.Config) (configs.Config, error) 
 }
 
 // CurrentSpec is like HostSpec, but for the current generation of the node's log. cfg comes from AsRunning.
-func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
+func CurrentSpec(cfg configs.Config) (host.Spec, metalog.Generation, error) {
 	r, err := resolverAtStart(cfg)
 	if err != nil {
-		return host.Spec{}, chain.Generation{}, err
+		return host.Spec{}, metalog.Generation{}, err
 	}
 	g := r.logs.Current
 	d, err := r.merged(g)

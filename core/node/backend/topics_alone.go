@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/standin"
+	"github.com/quorate/quorate/core/node/offlinereplay"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
@@ -37,7 +37,7 @@ func readAlone(ctx context.Context, cfg configs.Config, dataDir, backend string)
 			return err
 		}
 		patience := standInPatience + standInElections*spec.Start.Timing.ElectionTimeout
-		return standin.Read(ctx, spec, loglet.GroupSpec(g), scratch, func(copied *host.Host) error {
+		return offlinereplay.Read(ctx, spec, loglet.GroupSpec(g), scratch, func(copied *host.Host) error {
 			return loglet.Drain(ctx, copied, g, time.Now().Add(patience), sink)
 		})
 	}

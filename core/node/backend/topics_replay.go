@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/logdir"
@@ -151,7 +151,7 @@ func (t *TopicLogs) RunAlone(ctx context.Context, cfg configs.Config) {
 // election is read alone. Call stop once every node has read its logs.
 func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *datadir.Dir, election time.Duration, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	l := Launcher{Config: NewConfig(cfg), Dir: dir, Certificates: certificates.NewWatcher(certificates.Interval, log), Log: log, BuiltIn: t.BuiltIn}
+	l := Launcher{Config: NewConfig(cfg), Dir: dir, Certificates: certreload.NewWatcher(certreload.Interval, log), Log: log, BuiltIn: t.BuiltIn}
 	r := &peerReading{logs: t, cfg: cfg, node: NewTopics(l), election: election}
 	t.external = func(name string, groups []loglet.StoredGroup) (read loglet.Salvager, _ error) {
 		ctx, patience := withPatience(ctx, t.Patience)

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backend/backendtest"
-	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startup"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -42,7 +42,7 @@ func (s *site) topicsOf(file string) *Topics {
 	s.Must(err)
 	s.Must(dir.SetReplica(datadir.Replica{ID: 7, Origin: datadir.Joined, State: datadir.ReplicaObserver}))
 	log := slog.New(slog.NewTextHandler(s, nil))
-	t := NewTopics(Launcher{Config: NewConfig(cfg), Dir: dir, Certificates: certificates.NewWatcher(certificates.Interval, log), Log: log, BuiltIn: backendtest.BuiltIn})
+	t := NewTopics(Launcher{Config: NewConfig(cfg), Dir: dir, Certificates: certreload.NewWatcher(certreload.Interval, log), Log: log, BuiltIn: backendtest.BuiltIn})
 	stop := s.background(t.KeepOffers)
 	s.stop = func() {
 		stop()

@@ -8,10 +8,10 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // WithWayOut tells the operator how to leave a backend that has failed to open a cluster's existing log.
@@ -28,7 +28,7 @@ func WithWayOut(err error, spec host.Spec, onStore bool) error {
 	case errors.Is(err, consensus.ErrGroupNotFound), kind == consensus.StoreLost:
 		explained.Reason += "; the backend has lost the metadata log, so " + humanize.LostStoreAdvice
 	case kind == consensus.StoreDamaged:
-		explained.Reason += "; " + causes.StoreAdvice(kind)
+		explained.Reason += "; " + diagnosis.StoreAdvice(kind)
 	case errors.Is(err, consensus.ErrStoreUnreachable):
 		explained.Reason += "; if the store will not return with its data, see " + humanize.LostBackendPage
 	case spec.Name == host.External:
@@ -40,7 +40,7 @@ func WithWayOut(err error, spec host.Spec, onStore bool) error {
 // ProbeStore fails if the log in a backend's store lacks entries that this node has applied. It opens the log as a replica
 // that joins, because one that recovers may take the lead and append. Those entries would replace the lost ones, and
 // nodes that still run would follow a second history.
-func ProbeStore(ctx context.Context, spec host.Spec, g chain.Generation, applied identity.Applied, log *slog.Logger) error {
+func ProbeStore(ctx context.Context, spec host.Spec, g metalog.Generation, applied bootstrap.Applied, log *slog.Logger) error {
 	if applied.Index == 0 {
 		return nil
 	}
@@ -56,7 +56,7 @@ func ProbeStore(ctx context.Context, spec host.Spec, g chain.Generation, applied
 	}
 	var byPosition consensus.Client = backend
 	if g.Number > 0 {
-		byPosition = chain.Successor(backend)
+		byPosition = metalog.Successor(backend)
 	}
 	checking, cancel := context.WithTimeout(ctx, probePatience(ctx, backend))
 	defer cancel()

@@ -4,9 +4,9 @@ import (
 	"crypto/tls"
 	"errors"
 
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/auth/pemfile"
-	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // SchemaRegistry is where the schemas of records are looked up.

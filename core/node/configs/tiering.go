@@ -3,7 +3,7 @@ package configs
 import (
 	"path/filepath"
 
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // Tiering is the object store of tiered topics.
@@ -22,7 +22,7 @@ func (l *loader) checkTiering(c *Config) {
 	if t == (Tiering{}) || l.tainted("tiering") {
 		return
 	}
-	switch at, err := bucket.ParseURL(t.URL); {
+	switch at, err := objectstore.ParseURL(t.URL); {
 	case t.URL == "":
 		l.wrong("tiering/url", "is empty, but the store has other settings")
 	case err != nil:
@@ -32,7 +32,7 @@ func (l *loader) checkTiering(c *Config) {
 	case at.Dir != "" && (contains(c.Node.DataDir, at.Dir) || contains(at.Dir, c.Node.DataDir)):
 		l.wrong("tiering/url", "overlaps node/data_dir; use a directory of its own")
 	}
-	if _, err := bucket.ParseEndpoint(t.Endpoint); t.Endpoint != "" && err != nil {
+	if _, err := objectstore.ParseEndpoint(t.Endpoint); t.Endpoint != "" && err != nil {
 		l.wrong("tiering/endpoint", "%v", err)
 	}
 }

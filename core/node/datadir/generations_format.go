@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 )
 
 // storedGenerations is the value of generationsKey.
@@ -36,7 +36,7 @@ type storedMember struct {
 	Role      consensus.MemberRole `json:"role"`
 }
 
-func storeGeneration(g *chain.Generation) *storedGeneration {
+func storeGeneration(g *metalog.Generation) *storedGeneration {
 	if g == nil {
 		return nil
 	}
@@ -47,11 +47,11 @@ func storeGeneration(g *chain.Generation) *storedGeneration {
 	return s
 }
 
-func (s *storedGeneration) load() *chain.Generation {
+func (s *storedGeneration) load() *metalog.Generation {
 	if s == nil {
 		return nil
 	}
-	g := &chain.Generation{Number: s.Number, Backend: s.Backend}
+	g := &metalog.Generation{Number: s.Number, Backend: s.Backend}
 	for _, m := range s.Members {
 		g.Members = append(g.Members, consensus.Member(m))
 	}

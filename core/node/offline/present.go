@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/checksum"
-	"github.com/quorate/quorate/core/cluster/divergence"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/corruptioncheck"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metacopy"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -26,7 +26,7 @@ type present struct {
 	copied   time.Time // zero unless the image comes from the copy
 
 	changed time.Time // when the copy was written, if there is one
-	applied identity.Applied
+	applied bootstrap.Applied
 	halted  bool // the log has been stopped, because its replicas differ
 
 	logErr, copyErr error // why each cannot be used
@@ -46,7 +46,7 @@ func (r *restoration) readPresent(ctx context.Context) (present, error) {
 		p.take(own.image, r.incarnation, own.extent.LastTerm, own.extent.LastIndex)
 	}
 
-	kept, err := metacopy.Read(r.dir.Path)
+	kept, err := localsnapshot.Read(r.dir.Path)
 	switch {
 	case p.image == nil && probablyIntact(err):
 		return p, err
@@ -101,7 +101,7 @@ func (p present) copyProblem() string {
 
 // isHalted reports whether a node has recorded a stop of the log that img, which may be nil, comes from.
 func isHalted(dataDir string, img *metadata.Image) (bool, error) {
-	findings, err := divergence.File{FS: disk.OS{}, DataDir: dataDir}.Load()
+	findings, err := corruptioncheck.File{FS: disk.OS{}, DataDir: dataDir}.Load()
 	if err != nil || img == nil {
 		return false, err
 	}

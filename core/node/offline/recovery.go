@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
@@ -21,9 +21,9 @@ import (
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metacopy"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 	"github.com/quorate/quorate/core/node/restoreplan"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -172,7 +172,7 @@ func withRestoreAdvice(err error) error {
 
 // refuseOlderLog keeps a recovery from discarding metadata that this node's copy still has.
 func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
-	kept, err := metacopy.Read(cfg.Node.DataDir)
+	kept, err := localsnapshot.Read(cfg.Node.DataDir)
 	if err == nil && r.Archive == "" && lacksEntriesOf(best.image, kept.Image) {
 		return fmt.Errorf("the metadata log of node %d is an old copy, or was cut short: it lacks entries that node %d has applied, up to position %d; %s",
 			best.node, cfg.Node.ID, kept.Image.Index, humanize.RestoreAdvice)
@@ -182,7 +182,7 @@ func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
 
 // discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
 func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]logdir.Copy) ([]int32, error) {
-	nodes, err := identity.LastMembers(cfg.Node.DataDir)
+	nodes, err := bootstrap.LastMembers(cfg.Node.DataDir)
 	if len(nodes) == 0 {
 		nodes = membership.Founders(cfg.Cluster.Peers)
 	}
@@ -276,7 +276,7 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 		return nil, fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
 	r.keepCopy(cfg.Node.DataDir, arrived)
-	return &Recovered{Incarnation: incarnation, Inventory: metafile.Inventory(img), FormerLog: kept}, nil
+	return &Recovered{Incarnation: incarnation, Inventory: snapshotfile.Inventory(img), FormerLog: kept}, nil
 }
 
 // keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metacopy"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 	"github.com/quorate/quorate/core/node/restoreplan"
 )
 
@@ -38,7 +38,7 @@ func (r *Recovery) ownMetadata(n stopped) (newest *metadata.Image, _ error) {
 	if err == nil {
 		newest = own.image
 	}
-	kept, err := metacopy.Read(n.cfg.Node.DataDir)
+	kept, err := localsnapshot.Read(n.cfg.Node.DataDir)
 	if newest == nil && probablyIntact(err) {
 		return nil, err
 	}

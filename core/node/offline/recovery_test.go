@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/logdir"
@@ -88,23 +88,23 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 }
 
 func TestLatestLogThatHasTakenOver(t *testing.T) {
-	before, after := chain.Generation{Number: 1}, chain.Generation{Number: 2}
-	preparing, retiring := chain.State{Current: before, Next: &after}, chain.State{Current: after, Previous: &before}
+	before, after := metalog.Generation{Number: 1}, metalog.Generation{Number: 2}
+	preparing, retiring := metalog.State{Current: before, Next: &after}, metalog.State{Current: after, Previous: &before}
 	damaged := errors.New("damaged")
 	for _, tt := range []struct {
-		state  chain.State
+		state  metalog.State
 		newLog error
 		want   int32 // the generation; 0 for an error
 	}{
 		{preparing, nil, 2},
-		{preparing, chain.ErrNotBegun, 1},
+		{preparing, metalog.ErrNotBegun, 1},
 		{preparing, damaged, 1},
 		{preparing, fs.ErrPermission, 0},
 		{retiring, nil, 2},
-		{retiring, chain.ErrNotBegun, 1},
+		{retiring, metalog.ErrNotBegun, 1},
 		{retiring, damaged, 0},
 	} {
-		got, _ := latest(datadir.Generations{State: tt.state}, slog.New(slog.DiscardHandler), func(g chain.Generation) (survivor, error) {
+		got, _ := latest(datadir.Generations{State: tt.state}, slog.New(slog.DiscardHandler), func(g metalog.Generation) (survivor, error) {
 			if g.Number == after.Number && tt.newLog != nil {
 				return survivor{}, tt.newLog
 			}

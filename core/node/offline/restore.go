@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metacopy"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 	"github.com/quorate/quorate/core/node/restoreplan"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -61,7 +61,7 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, 
 func (f *Restore) open(ctx context.Context, cfg configs.Config) (*restoration, error) {
 	r := &restoration{Restore: f, saved: metadata.Empty()}
 	if f.File != "" {
-		saved, content, err := metafile.ReadExport(f.File, cfg.Cluster.ID)
+		saved, content, err := snapshotfile.ReadExport(f.File, cfg.Cluster.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -170,7 +170,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 
 // ownCopy returns the node's copy of the metadata, or nil. readPresent reports why there is none.
 func (r *restoration) ownCopy() *metadata.Image {
-	kept, _ := metacopy.Read(r.dir.Path)
+	kept, _ := localsnapshot.Read(r.dir.Path)
 	return kept.Image
 }
 
@@ -339,7 +339,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 		}
 		logs.Filter = filter
 		logs.Patience = minPluginPatience + r.Timeout/4
-		moved, err := identity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
+		moved, err := bootstrap.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
 			return nil, err
 		}

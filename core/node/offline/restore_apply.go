@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/atomicfile"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metacopy"
-	"github.com/quorate/quorate/core/node/metafile"
-	"github.com/quorate/quorate/core/node/outfile"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 	"github.com/quorate/quorate/core/node/restoreplan"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
@@ -72,11 +72,11 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 }
 
 func saveExport(ctx context.Context, path string, img *metadata.Image) error {
-	file, err := outfile.Prepare(path, outfile.Secret, nil)
+	file, err := atomicfile.Prepare(path, atomicfile.Secret, nil)
 	if err != nil {
 		return err
 	}
-	return metafile.WriteExport(ctx, file, img)
+	return snapshotfile.WriteExport(ctx, file, img)
 }
 
 // stageCopy prepares a member's copy of the restored metadata.
@@ -84,7 +84,7 @@ func (r *restoration) stageCopy(plan *restoreplan.Plan, s datadir.Switch) error 
 	if s.Replica.Observes() {
 		return nil
 	}
-	content, err := metacopy.Encode(datadir.Identity{NodeID: r.cfg.Node.ID, Backend: plan.Backend, Incarnation: s.Incarnation}, plan.Image)
+	content, err := localsnapshot.Encode(datadir.Identity{NodeID: r.cfg.Node.ID, Backend: plan.Backend, Incarnation: s.Incarnation}, plan.Image)
 	if err != nil {
 		return err
 	}

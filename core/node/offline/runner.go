@@ -16,10 +16,10 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backend"
-	"github.com/quorate/quorate/core/node/metacopy"
+	"github.com/quorate/quorate/core/node/localsnapshot"
 )
 
 // Runner runs a stopped node's backend without its broker.
@@ -70,7 +70,7 @@ func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f 
 
 // explainLaunch classifies the error of a backend that was launched to check its log.
 func explainLaunch(err error) error {
-	if errors.Is(err, identity.ErrRefused) {
+	if errors.Is(err, bootstrap.ErrRefused) {
 		return refused(err)
 	}
 	return backend.Explain(err)
@@ -79,7 +79,7 @@ func explainLaunch(err error) error {
 // keepCopy replaces the node's copy of the metadata once a new log is in place. That log has the metadata too, so a
 // failure only warns.
 func (o Runner) keepCopy(dataDir string, img *metadata.Image) {
-	if err := metacopy.Replace(dataDir, img); err != nil {
+	if err := localsnapshot.Replace(dataDir, img); err != nil {
 		o.Log.Warn("cannot update this node's copy of the metadata; the node does that when it runs", "error", err)
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
 // survivor is what is left of the metadata log on one node's disk.
@@ -48,7 +48,7 @@ func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
 
 // salvageArchive takes the metadata from an archive.
 func salvageArchive(cfg configs.Config, file string) (survivor, error) {
-	r, img, err := metafile.ReadArchive(file)
+	r, img, err := snapshotfile.ReadArchive(file)
 	if err != nil {
 		return survivor{}, err
 	}
@@ -128,22 +128,22 @@ func (n stopped) salvageLatest(who survivor, log *slog.Logger) (survivor, error)
 	if err != nil {
 		return who, err
 	}
-	return latest(logs, log, func(g chain.Generation) (survivor, error) { return n.salvage(who, g) })
+	return latest(logs, log, func(g metalog.Generation) (survivor, error) { return n.salvage(who, g) })
 }
 
 // latest returns the latest of a node's logs that has taken over. A node that stopped during a switch has two.
-func latest(logs datadir.Generations, log *slog.Logger, read func(chain.Generation) (survivor, error)) (survivor, error) {
+func latest(logs datadir.Generations, log *slog.Logger, read func(metalog.Generation) (survivor, error)) (survivor, error) {
 	if logs.Next != nil {
 		s, err := read(*logs.Next)
 		if err == nil || probablyIntact(err) {
 			return s, err
 		}
-		if !errors.Is(err, chain.ErrNotBegun) { // the backend may never have started
+		if !errors.Is(err, metalog.ErrNotBegun) { // the backend may never have started
 			log.Warn("cannot read the new log of an unfinished switch; using the old log", "error", err)
 		}
 	}
 	s, err := read(logs.Current)
-	if errors.Is(err, chain.ErrNotBegun) && logs.Previous != nil {
+	if errors.Is(err, metalog.ErrNotBegun) && logs.Previous != nil {
 		return read(*logs.Previous)
 	}
 	return s, err
@@ -157,7 +157,7 @@ var errNeedsPeers = errors.New("this backend reads its log only while it runs wi
 func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (survivor, error) {
 	own, logs := survivor{node: n.cfg.Node.ID, dir: n.cfg.Node.DataDir}, n.logs
 	logs.Current.Backend = n.cfg.Consensus.Backend // a directory without an owner records none
-	return latest(logs, log, func(g chain.Generation) (survivor, error) {
+	return latest(logs, log, func(g metalog.Generation) (survivor, error) {
 		dir := datadir.LogDirOf(own.dir, g)
 		if _, err := os.Stat(dir); err != nil {
 			return own, fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
@@ -209,7 +209,7 @@ type unreadableLogError struct{ error }
 func (e unreadableLogError) Unwrap() error { return e.error }
 
 // salvage reads a copy of one generation's log, leaving the survivor's files untouched.
-func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err error) {
+func (n stopped) salvage(who survivor, g metalog.Generation) (_ survivor, err error) {
 	log := datadir.LogDirOf(who.dir, g)
 	who.backend = g.Backend
 	defer func() {
@@ -239,7 +239,7 @@ func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err erro
 	}
 	remains := stored
 	if g.Number > 0 {
-		remains, err = chain.SuccessorRemains(stored)
+		remains, err = metalog.SuccessorRemains(stored)
 	}
 	if err == nil {
 		who.extent = remains.Extent()

@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
@@ -80,19 +80,19 @@ func (n stopped) defined(ctx context.Context) (stopped, error) {
 	return n, nil
 }
 
-// local describes a member's data directory to package identity.
-func (n stopped) local() (identity.Local, error) {
+// local describes a member's data directory to package bootstrap.
+func (n stopped) local() (bootstrap.Local, error) {
 	incarnation, err := datadir.IncarnationOf(n.cfg.Node.DataDir, "")
-	return identity.Local{Replica: n.replica.ID, Incarnation: incarnation, Backend: n.logs.Current.Backend}, err
+	return bootstrap.Local{Replica: n.replica.ID, Incarnation: incarnation, Backend: n.logs.Current.Backend}, err
 }
 
 // applied returns how far a member has applied its metadata log.
-func (n stopped) applied() (identity.Applied, error) {
+func (n stopped) applied() (bootstrap.Applied, error) {
 	local, err := n.local()
 	if err != nil {
-		return identity.Applied{}, err
+		return bootstrap.Applied{}, err
 	}
-	return identity.AppliedIn(disk.OS{}, n.cfg.Node.DataDir, local)
+	return bootstrap.AppliedIn(disk.OS{}, n.cfg.Node.DataDir, local)
 }
 
 func switchError(id int32, from, to string) error {
@@ -111,7 +111,7 @@ func (n stopped) currentSpec() (host.Spec, func(consensus.Client) consensus.Clie
 		return spec, func(c consensus.Client) consensus.Client { return c }, nil
 	}
 	spec.Groups[0].Members = nil
-	return spec, chain.Successor, nil
+	return spec, metalog.Successor, nil
 }
 
 // configFor returns a configuration that chooses a backend, with that backend's settings.

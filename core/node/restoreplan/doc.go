@@ -1,6 +1,6 @@
 // Package restoreplan decides what a stopped cluster's metadata becomes when it is restored from a file (see package
-// metafile). The metadata that the restore replaces is called the present metadata. It comes from the nodes' logs, or
-// from their copies (package metacopy). Without a file, the present metadata takes that place too ([Comparison.Newest]).
+// snapshotfile). The metadata that the restore replaces is called the present metadata. It comes from the nodes' logs, or
+// from their copies (package localsnapshot). Without a file, the present metadata takes that place too ([Comparison.Newest]).
 //
 // The file says which topics, settings and quotas exist; [Access] decides on users and ACLs. It does not say where the
 // records are: leaders have changed and replicas have moved since it was saved. No single node knows that either

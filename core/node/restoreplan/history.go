@@ -224,7 +224,7 @@ type fork struct {
 	proven bool
 }
 
-// longestCopyLag is well above the time that package metacopy lets pass between two copies while the metadata changes. A copy
+// longestCopyLag is well above the time that package localsnapshot lets pass between two copies while the metadata changes. A copy
 // that is newer than another by more than this has entries that the other's node has not applied.
 const longestCopyLag = 30 * time.Second
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/adminclient/replication"
 )
 
 // ConsensusTopics reports on the topics that consensus backends replicate. No method blocks.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/ops/console/access"
 	"github.com/quorate/quorate/core/ops/console/brokers"
 	"github.com/quorate/quorate/core/ops/console/consensus"
@@ -10,13 +11,12 @@ import (
 	"github.com/quorate/quorate/core/ops/console/overview"
 	"github.com/quorate/quorate/core/ops/console/records"
 	"github.com/quorate/quorate/core/ops/console/topics"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/schemas"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // Sources are what the sections read besides the person's Kafka client. No section may use them before a request.
 type Sources struct {
-	History   *history.History
+	History   *timeseries.History
 	Consensus consensus.Source
 	Schemas   *schemas.Registry // may be nil
 }

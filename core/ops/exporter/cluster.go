@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // Filter reports whether a scrape may describe a topic, a group or the cluster.
@@ -19,7 +19,7 @@ type Filter func(acl.Resource) bool
 
 // WriteCluster writes the metrics of the whole cluster in Prometheus' text format. It omits the values that the survey
 // lacks, rather than guess them.
-func WriteCluster(w io.Writer, s *history.Survey, shows Filter) error {
+func WriteCluster(w io.Writer, s *timeseries.Survey, shows Filter) error {
 	t := &text{out: bufio.NewWriterSize(w, 32<<10)}
 	writeAnswers(t, writeBrokers(t, s.Image), s)
 	shown := map[string]bool{}
@@ -73,10 +73,10 @@ func writeBrokers(t *text, img *metadata.Image) []*metadata.Broker {
 	return all
 }
 
-func writeAnswers(t *text, all []*metadata.Broker, s *history.Survey) {
+func writeAnswers(t *text, all []*metadata.Broker, s *timeseries.Survey) {
 	t.gauge("quorate_cluster_broker_answered", "1 if a registered broker has contributed its whole share to this scrape.")
 	for _, b := range all {
-		t.sample(idLabel(b), oneIf(!slices.ContainsFunc(s.Missing, func(a history.Absence) bool { return a.Broker == b.ID })))
+		t.sample(idLabel(b), oneIf(!slices.ContainsFunc(s.Missing, func(a timeseries.Absence) bool { return a.Broker == b.ID })))
 	}
 	writeComplete(t, s.Complete)
 }
@@ -89,7 +89,7 @@ func writeComplete(t *text, complete bool) {
 type topic struct {
 	labels     string
 	partitions []*metadata.Partition
-	extents    []history.Extent
+	extents    []timeseries.Extent
 }
 
 func writeTopics(t *text, topics []topic) {
@@ -97,7 +97,7 @@ func writeTopics(t *text, topics []topic) {
 	for _, topic := range topics {
 		t.sample(topic.labels, int64(len(topic.partitions)))
 	}
-	gauge := func(name, help string, of func(*metadata.Partition, history.Extent) (value int64, known bool)) {
+	gauge := func(name, help string, of func(*metadata.Partition, timeseries.Extent) (value int64, known bool)) {
 		t.gauge(name, help)
 		for _, topic := range topics {
 			for i, p := range topic.partitions {
@@ -107,31 +107,31 @@ func writeTopics(t *text, topics []topic) {
 			}
 		}
 	}
-	gauge("kafka_topic_partition_current_offset", "The high watermark.", func(_ *metadata.Partition, e history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_current_offset", "The high watermark.", func(_ *metadata.Partition, e timeseries.Extent) (int64, bool) {
 		return e.End, e.Known
 	})
-	gauge("kafka_topic_partition_oldest_offset", "The log start offset.", func(_ *metadata.Partition, e history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_oldest_offset", "The log start offset.", func(_ *metadata.Partition, e timeseries.Extent) (int64, bool) {
 		return e.Start, e.Known
 	})
-	gauge("kafka_topic_partition_leader", "The leader's broker id.", func(p *metadata.Partition, e history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_leader", "The leader's broker id.", func(p *metadata.Partition, e timeseries.Extent) (int64, bool) {
 		return int64(leaderOf(p, e)), leaderOf(p, e) != metadata.NoLeader
 	})
-	gauge("kafka_topic_partition_leader_is_preferred", "1 if the first replica leads.", func(p *metadata.Partition, e history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_leader_is_preferred", "1 if the first replica leads.", func(p *metadata.Partition, e timeseries.Extent) (int64, bool) {
 		return oneIf(len(p.Replicas) > 0 && leaderOf(p, e) == p.Replicas[0]), true
 	})
-	gauge("kafka_topic_partition_replicas", "Replicas of a partition.", func(p *metadata.Partition, _ history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_replicas", "Replicas of a partition.", func(p *metadata.Partition, _ timeseries.Extent) (int64, bool) {
 		return int64(len(p.Replicas)), true
 	})
-	gauge("kafka_topic_partition_in_sync_replica", "Replicas that are in sync.", func(p *metadata.Partition, _ history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_in_sync_replica", "Replicas that are in sync.", func(p *metadata.Partition, _ timeseries.Extent) (int64, bool) {
 		return int64(len(p.ISR)), true
 	})
-	gauge("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync.", func(p *metadata.Partition, _ history.Extent) (int64, bool) {
+	gauge("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync.", func(p *metadata.Partition, _ timeseries.Extent) (int64, bool) {
 		return oneIf(len(p.ISR) < len(p.Replicas)), true
 	})
 }
 
 // leaderOf prefers the broker that has answered as the leader, because a loglet elects without the metadata log.
-func leaderOf(p *metadata.Partition, e history.Extent) int32 {
+func leaderOf(p *metadata.Partition, e timeseries.Extent) int32 {
 	if e.Known {
 		return e.Leader
 	}

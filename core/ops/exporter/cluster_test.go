@@ -10,15 +10,15 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
-func groupsPage(t *testing.T, groups map[string]history.GroupLag, extents []history.Extent) (page string, samples []string) {
+func groupsPage(t *testing.T, groups map[string]timeseries.GroupLag, extents []timeseries.Extent) (page string, samples []string) {
 	t.Helper()
 	var out strings.Builder
 	w := &text{out: bufio.NewWriter(&out)}
-	writeGroups(w, groups, map[string][]history.Extent{"t": extents})
+	writeGroups(w, groups, map[string][]timeseries.Extent{"t": extents})
 	if err := w.out.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -31,14 +31,14 @@ func groupsPage(t *testing.T, groups map[string]history.GroupLag, extents []hist
 }
 
 // reading returns a group of two members that reads the topic t.
-func reading(total lag.Lag, committed ...history.PartitionLag) history.GroupLag {
-	return history.GroupLag{Members: 2, Topics: []history.TopicLag{{Topic: "t", Lag: total, Committed: committed}}}
+func reading(total lag.Lag, committed ...timeseries.PartitionLag) timeseries.GroupLag {
+	return timeseries.GroupLag{Members: 2, Topics: []timeseries.TopicLag{{Topic: "t", Lag: total, Committed: committed}}}
 }
 
 func TestGroupsFollowKafkaExporter(t *testing.T) {
 	g := reading(lag.Lag{Records: 9, Age: time.Minute, Counted: 2, Unknown: 1},
-		history.PartitionLag{Partition: 1, Committed: 1<<53 + 1, End: 1<<53 + 4}, history.PartitionLag{Partition: 2, Committed: 7, End: lag.None})
-	_, got := groupsPage(t, map[string]history.GroupLag{"g": g}, []history.Extent{{Known: true}, {Known: true}, {}})
+		timeseries.PartitionLag{Partition: 1, Committed: 1<<53 + 1, End: 1<<53 + 4}, timeseries.PartitionLag{Partition: 2, Committed: 7, End: lag.None})
+	_, got := groupsPage(t, map[string]timeseries.GroupLag{"g": g}, []timeseries.Extent{{Known: true}, {Known: true}, {}})
 	want := []string{
 		`kafka_consumergroup_members{consumergroup="g"} 2`,
 		`quorate_consumergroup_lag_records{consumergroup="g",topic="t"} 9`,
@@ -59,21 +59,21 @@ func TestGroupsFollowKafkaExporter(t *testing.T) {
 }
 
 func TestUnknownLagIsNotZero(t *testing.T) {
-	leaderless := reading(lag.Lag{Unknown: 1}, history.PartitionLag{End: lag.None})
-	_, samples := groupsPage(t, map[string]history.GroupLag{"g": leaderless}, []history.Extent{{}})
+	leaderless := reading(lag.Lag{Unknown: 1}, timeseries.PartitionLag{End: lag.None})
+	_, samples := groupsPage(t, map[string]timeseries.GroupLag{"g": leaderless}, []timeseries.Extent{{}})
 	if all := strings.Join(samples, "\n"); strings.Count(all, "_lag") != strings.Count(all, "_lag_unknown") {
 		t.Errorf("got\n%s", all)
 	}
 }
 
 func TestAnyGroupIDIsAValidLabel(t *testing.T) {
-	groups := map[string]history.GroupLag{}
+	groups := map[string]timeseries.GroupLag{}
 	want := map[string]int{}
 	for id, shown := range map[string]string{
 		"a\"} 1\nup{x=\"": "a\"} 1\nup{x=\"", `back\slash`: `back\slash`, "ü\r\t": "ü\r\t", "\x00": `"\x00"`,
 		"\xfe": `"\xfe"`, "\xff": `"\xff"`, `"\xff"`: `"\xff"`,
 	} {
-		groups[id], want[shown] = history.GroupLag{}, 1
+		groups[id], want[shown] = timeseries.GroupLag{}, 1
 	}
 	page, _ := groupsPage(t, groups, nil)
 	parser := expfmt.NewTextParser(model.LegacyValidation)
@@ -91,8 +91,8 @@ func TestAnyGroupIDIsAValidLabel(t *testing.T) {
 }
 
 func TestGroupPartitionsAreLimited(t *testing.T) {
-	one := reading(lag.Lag{Records: 5, Counted: 1}, history.PartitionLag{End: 5})
-	page, samples := groupsPage(t, map[string]history.GroupLag{"g": one}, make([]history.Extent, maxGroupPartitions+1))
+	one := reading(lag.Lag{Records: 5, Counted: 1}, timeseries.PartitionLag{End: 5})
+	page, samples := groupsPage(t, map[string]timeseries.GroupLag{"g": one}, make([]timeseries.Extent, maxGroupPartitions+1))
 	if len(samples) != 7 || !strings.Contains(page, "omitted_group_partitions 500001\n") || !strings.Contains(page, `lag_sum{consumergroup="g",topic="t"} 5`) {
 		t.Errorf("got %d samples: %.2000s", len(samples), page)
 	}

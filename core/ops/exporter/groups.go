@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
@@ -18,13 +18,13 @@ type consumption struct {
 	labels    string
 	share     bool
 	total     lag.Lag
-	committed []history.PartitionLag
-	extents   []history.Extent
+	committed []timeseries.PartitionLag
+	extents   []timeseries.Extent
 	detailed  bool // it has series for each partition
 }
 
 // kafkaLag follows kafka_exporter, which ignores the start of the log. It has no rule for share groups.
-func (c consumption) kafkaLag(p *history.PartitionLag) lag.Lag {
+func (c consumption) kafkaLag(p *timeseries.PartitionLag) lag.Lag {
 	if c.share {
 		return p.Lag
 	}
@@ -32,10 +32,10 @@ func (c consumption) kafkaLag(p *history.PartitionLag) lag.Lag {
 }
 
 // partitions yields every partition of the topic with its commit, or nil.
-func (c consumption) partitions(yield func(int, *history.PartitionLag) bool) {
+func (c consumption) partitions(yield func(int, *timeseries.PartitionLag) bool) {
 	rest := c.committed
 	for i := range c.extents {
-		var p *history.PartitionLag
+		var p *timeseries.PartitionLag
 		if len(rest) > 0 && int(rest[0].Partition) == i {
 			p, rest = &rest[0], rest[1:]
 		}
@@ -45,7 +45,7 @@ func (c consumption) partitions(yield func(int, *history.PartitionLag) bool) {
 	}
 }
 
-func writeGroups(t *text, groups map[string]history.GroupLag, extents map[string][]history.Extent) {
+func writeGroups(t *text, groups map[string]timeseries.GroupLag, extents map[string][]timeseries.Extent) {
 	var all []consumption
 	t.gauge("kafka_consumergroup_members", "Members of a group.")
 	for _, name := range slices.Sorted(maps.Keys(groups)) {

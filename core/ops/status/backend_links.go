@@ -17,9 +17,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 const (
@@ -51,13 +51,13 @@ type Backends struct {
 // surveyed is the result of a survey. It must not be changed.
 type surveyed struct {
 	leads    bool // the metadata log
-	backends []causes.Backend
-	stalls   []causes.Stall
+	backends []diagnosis.Backend
+	stalls   []diagnosis.Stall
 }
 
 // process is one plugin process and its groups.
 type process struct {
-	port   causes.Port
+	port   diagnosis.Port
 	name   string
 	client consensus.Client
 	// groups holds the members of each, or nil if the plugin has to be asked for them.
@@ -67,12 +67,12 @@ type process struct {
 func (b *Backends) processes() (all []process) {
 	for _, r := range b.Log.Running() {
 		if r.Role != "previous" { // its peers are being stopped
-			all = append(all, process{causes.MetadataPort, r.Backend, r.Client, map[consensus.GroupID][]consensus.Member{consensus.Metadata: nil}})
+			all = append(all, process{diagnosis.MetadataPort, r.Backend, r.Client, map[consensus.GroupID][]consensus.Member{consensus.Metadata: nil}})
 		}
 	}
 	img, own, running := b.Topics.Image(), b.Topics.members(), b.Topics.Backends()
 	for _, name := range slices.Sorted(maps.Keys(running)) {
-		p := process{causes.TopicsPort, name, running[name], map[consensus.GroupID][]consensus.Member{}}
+		p := process{diagnosis.TopicsPort, name, running[name], map[consensus.GroupID][]consensus.Member{}}
 		for id := range own {
 			if l, ok := img.Loglet(id); ok && l.Backend == name && inUse(l) {
 				p.groups[id] = l.Members
@@ -90,12 +90,12 @@ func (b *Backends) survey(ctx context.Context) surveyed {
 	result, _, _ := b.shared.Do("", func() (any, error) { // it returns no error
 		ctx := context.WithoutCancel(ctx) // other callers wait for it too
 		processes := b.processes()
-		s := surveyed{backends: make([]causes.Backend, len(processes))}
+		s := surveyed{backends: make([]diagnosis.Backend, len(processes))}
 		var all sync.WaitGroup
 		for n, p := range processes {
 			all.Go(func() { s.backends[n] = b.examine(ctx, p) })
 			if age := p.client.Health().SyncAge; age >= b.StallTimeout {
-				s.stalls = append(s.stalls, causes.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, humanize.Backend(p.name, p.client.Describe().Backend)), Dir: b.Dir, Millis: age.Milliseconds()})
+				s.stalls = append(s.stalls, diagnosis.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, humanize.Backend(p.name, p.client.Describe().Backend)), Dir: b.Dir, Millis: age.Milliseconds()})
 			}
 		}
 		all.Wait()
@@ -111,32 +111,32 @@ func leads(l consensus.Leadership) bool {
 	return l.Role == consensus.Leader || l.Role == consensus.LeaderReady
 }
 
-func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
+func (b *Backends) examine(ctx context.Context, p process) diagnosis.Backend {
 	health := p.client.Health()
-	out := causes.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
+	out := diagnosis.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
 	out.Plugin = p.client.Describe().Backend
 	out.StoreProblem, out.StoreProblemKind = health.StoreProblem, health.StoreProblemKind
 	out.KeepsFailing = health.KeepsFailing()
 	if !out.Runs() || p.client.Describe().OnStore() { // the clients of a store have no peer port
 		return out
 	}
-	var suspects []causes.Link
+	var suspects []diagnosis.Link
 	suspects, out.Leaderless = b.suspects(ctx, p)
 	var probes sync.WaitGroup
 	for n := range suspects {
 		probes.Go(func() { b.probe(ctx, &suspects[n]) })
 	}
 	probes.Wait()
-	out.Links = slices.DeleteFunc(suspects, func(l causes.Link) bool { return l.State == causes.Up })
+	out.Links = slices.DeleteFunc(suspects, func(l diagnosis.Link) bool { return l.State == diagnosis.Up })
 	return out
 }
 
 // suspects returns the links that are worth a probe, each in the state that holds if the probe succeeds. A group about which
 // the plugin does not answer in time is left out; the supervisor reports a plugin that hangs.
-func (b *Backends) suspects(ctx context.Context, p process) (suspects []causes.Link, leaderless bool) {
+func (b *Backends) suspects(ctx context.Context, p process) (suspects []diagnosis.Link, leaderless bool) {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	links, heard := map[int32]causes.Link{}, map[int32]bool{b.Topics.Broker: true}
+	links, heard := map[int32]diagnosis.Link{}, map[int32]bool{b.Topics.Broker: true}
 	for _, id := range slices.Sorted(maps.Keys(p.groups)) {
 		lead, _ := p.client.LeaderFor(id)
 		members, none := p.groups[id], lead.Leader == consensus.NoLeader
@@ -156,16 +156,16 @@ func (b *Backends) suspects(ctx context.Context, p process) (suspects []causes.L
 			contact = lastContacts(ctx, p.client, id)
 		}
 		for _, m := range members {
-			link := causes.Link{Peer: m.BrokerID, Address: m.Address}
+			link := diagnosis.Link{Peer: m.BrokerID, Address: m.Address}
 			switch last, reported := contact[m.ReplicaID]; {
 			case none:
-				link.State = cmp.Or(links[m.BrokerID].State, causes.Up)
+				link.State = cmp.Or(links[m.BrokerID].State, diagnosis.Up)
 			case !reported:
 				continue
 			case last < 0:
-				link.State = causes.Unheard
+				link.State = diagnosis.Unheard
 			case last >= silentPeer:
-				link.State, link.FailingFor = causes.Silent, last
+				link.State, link.FailingFor = diagnosis.Silent, last
 			default:
 				heard[m.BrokerID] = true
 			}
@@ -197,7 +197,7 @@ func lastContacts(ctx context.Context, client consensus.Client, id consensus.Gro
 }
 
 // probe dials the other end of a link and hangs up. It changes the link only if that fails.
-func (b *Backends) probe(ctx context.Context, l *causes.Link) {
+func (b *Backends) probe(ctx context.Context, l *diagnosis.Link) {
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
 	dial := b.Dial
@@ -208,9 +208,9 @@ func (b *Backends) probe(ctx context.Context, l *causes.Link) {
 	case err == nil:
 		conn.Close()
 	case errors.Is(err, syscall.ECONNREFUSED):
-		l.State = causes.Refused
+		l.State = diagnosis.Refused
 	default:
-		l.State, l.Error = causes.Silent, telling(err.Error())
+		l.State, l.Error = diagnosis.Silent, telling(err.Error())
 	}
 }
 

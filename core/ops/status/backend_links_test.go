@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 )
 
 // linkedPlugin is replica 1 of three, on the broker with the same id.
@@ -82,7 +82,7 @@ func TestLinksOfABackend(t *testing.T) {
 				conn, _ := net.Pipe()
 				return conn, nil
 			}}
-			found := b.examine(t.Context(), process{causes.MetadataPort, "raft", tt.plugin, map[consensus.GroupID][]consensus.Member{consensus.Metadata: nil}})
+			found := b.examine(t.Context(), process{diagnosis.MetadataPort, "raft", tt.plugin, map[consensus.GroupID][]consensus.Member{consensus.Metadata: nil}})
 			for _, l := range found.Links {
 				got = append(got, l.Address, string(l.State))
 			}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // eventsInterval is how often a node looks for restarts and for elections in loglets, which announce themselves to nobody.
@@ -16,9 +16,9 @@ const eventsInterval = time.Second
 // eventWatcher records what happens to consensus, by comparing each look with the last.
 type eventWatcher struct {
 	broker int32
-	events *history.Events
+	events *timeseries.Events
 
-	current  chain.Generation
+	current  metalog.Generation
 	term     uint64 // of the last election; terms continue across a switch
 	restarts map[pluginUse]int
 	image    *metadata.Image
@@ -58,27 +58,27 @@ func (n *Node) WatchEvents(ctx context.Context) error {
 }
 
 // seeLeader leaves an election for the next look if the leader's broker is not known yet.
-func (w *eventWatcher) seeLeader(now time.Time, g chain.Generation, lead consensus.Leadership, members []consensus.Member) {
+func (w *eventWatcher) seeLeader(now time.Time, g metalog.Generation, lead consensus.Leadership, members []consensus.Member) {
 	if w.current.Backend == "" || g.Number != w.current.Number {
 		if w.current.Backend != "" {
-			w.events.Add(history.Event{Time: now, Kind: history.Switch, Backend: g.Backend, Generation: g.Number, Detail: w.current.Backend})
+			w.events.Add(timeseries.Event{Time: now, Kind: timeseries.Switch, Backend: g.Backend, Generation: g.Number, Detail: w.current.Backend})
 		}
 		w.current = g
 	}
 	for _, m := range members {
 		if m.ReplicaID == lead.Leader && lead.Term > w.term {
 			w.term = lead.Term
-			w.events.Add(history.Event{Time: now, Kind: history.Election, Backend: g.Backend, Generation: g.Number, Term: lead.Term, Broker: m.BrokerID})
+			w.events.Add(timeseries.Event{Time: now, Kind: timeseries.Election, Backend: g.Backend, Generation: g.Number, Term: lead.Term, Broker: m.BrokerID})
 		}
 	}
 }
 
-func (w *eventWatcher) seePlugins(now time.Time, running []chain.Running, forTopics map[string]consensus.Client) {
+func (w *eventWatcher) seePlugins(now time.Time, running []metalog.Running, forTopics map[string]consensus.Client) {
 	restarts := make(map[pluginUse]int, len(running)+len(forTopics))
 	see := func(use pluginUse, h consensus.Health) {
 		if restarts[use] = h.Restarts; h.Restarts > w.restarts[use] {
-			w.events.Add(history.Event{
-				Time: now, Kind: history.Restart, Backend: use.backend, Broker: w.broker, Topics: use.topics, Term: uint64(h.Restarts), Detail: h.LastExit,
+			w.events.Add(timeseries.Event{
+				Time: now, Kind: timeseries.Restart, Backend: use.backend, Broker: w.broker, Topics: use.topics, Term: uint64(h.Restarts), Detail: h.LastExit,
 			})
 		}
 	}
@@ -100,7 +100,7 @@ func (w *eventWatcher) seeLoglets(now time.Time, img *metadata.Image) {
 	for l := range img.Loglets() {
 		before, existed := last.Loglet(l.ID)
 		if l.Leader != metadata.NoLeader && (!existed || before.Terms < l.Terms) {
-			w.events.Add(history.Event{Time: now, Kind: history.LogletElection, Backend: l.Backend, Loglet: uint64(l.ID), Term: uint64(l.Terms), Broker: l.Leader})
+			w.events.Add(timeseries.Event{Time: now, Kind: timeseries.LogletElection, Backend: l.Backend, Loglet: uint64(l.ID), Term: uint64(l.Terms), Broker: l.Leader})
 		}
 	}
 }

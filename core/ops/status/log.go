@@ -2,18 +2,18 @@ package status
 
 import (
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/switching"
 )
 
 // Log tells operators about the backends of the metadata log, its observers, and a switch. It implements admin.Chain.
 type Log struct {
 	Client     consensus.Client
-	Chain      *chain.Log // nil if the backend cannot be switched
+	Chain      *metalog.Log // nil if the backend cannot be switched
 	Image      func() *metadata.Image
 	Controller *controller.Controller
 	Commits    *Commits
@@ -32,18 +32,18 @@ func (v Log) Observer() bool {
 }
 
 // Running implements admin.Chain.
-func (v Log) Running() []chain.Running {
+func (v Log) Running() []metalog.Running {
 	if v.Chain == nil {
-		only := chain.Generation{Backend: v.Client.Describe().Backend}
-		return []chain.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
+		only := metalog.Generation{Backend: v.Client.Describe().Backend}
+		return []metalog.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
 	}
 	return v.Chain.Running()
 }
 
 // Overview implements admin.Chain.
-func (v Log) Overview(members []consensus.Member) switching.Overview {
+func (v Log) Overview(members []consensus.Member) backendswitch.Overview {
 	img := v.Image()
-	o := switching.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}
+	o := backendswitch.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}
 	if v.Chain == nil {
 		return o
 	}
@@ -53,7 +53,7 @@ func (v Log) Overview(members []consensus.Member) switching.Overview {
 	}
 	o.RefusedReloads = v.refusedReloads()
 	s := v.Chain.Switch()
-	o.Switch = switching.Status{
+	o.Switch = backendswitch.Status{
 		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
 		Blocked: s.Blocked, Checking: s.Checking, GivenUp: s.GivenUp, Failures: img.Switch.FailedAttempts(),
 	}
@@ -63,7 +63,7 @@ func (v Log) Overview(members []consensus.Member) switching.Overview {
 	return o
 }
 
-func (v Log) refusedReloads() switching.RefusedReloads {
+func (v Log) refusedReloads() backendswitch.RefusedReloads {
 	if v.Chain == nil {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (v Log) refusedReloads() switching.RefusedReloads {
 }
 
 // observers returns the registered brokers that are not among the members, if those are known.
-func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []switching.Observer) {
+func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []backendswitch.Observer) {
 	if len(members) == 0 {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []s
 		applied[o.Broker] = o.Applied
 	}
 	for _, b := range controller.ObserversOf(img, members) {
-		out = append(out, switching.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
+		out = append(out, backendswitch.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
 	}
 	return out
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/exporter"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
@@ -22,18 +22,18 @@ type NamedMetrics struct {
 	MaxTopics    int  // how many topics have series
 	ShowAllNames bool // whatever the scraper's ACLs
 	Policy       func() *acl.Policy
-	MayDescribe  func(delegate.Identity, acl.Resource) bool
+	MayDescribe  func(impersonation.Identity, acl.Resource) bool
 
 	Image    func() *metadata.Image
 	CaughtUp func() bool // reports whether the image is current
 	Replicas *replica.Manager
-	History  *history.History
+	History  *timeseries.History
 
 	BlockedLetters func() []adminapi.BlockedLetters
 }
 
 func (m NamedMetrics) filter(who admin.Scraper) exporter.Filter {
-	id := delegate.Identity{Principal: who.Principal, Host: who.Host}
+	id := impersonation.Identity{Principal: who.Principal, Host: who.Host}
 	return func(r acl.Resource) bool { return !who.Foreign && (m.ShowAllNames || m.MayDescribe(id, r)) }
 }
 

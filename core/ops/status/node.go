@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
@@ -25,13 +25,13 @@ type Node struct {
 	CaughtUp func() bool                 // reports whether the image is current
 	Commits  func() map[string]replica.CommitLatency
 
-	events history.Events
+	events timeseries.Events
 }
 
 // ServePage lets every node's console ask this one about consensus, even if it has no console itself.
 // It returns the source of this node's own page.
-func (n *Node) ServePage(dialer *delegate.Dialer, rates *history.History) page.Source {
-	question := delegate.NewQuestion(dialer, "consensus", func(ctx context.Context, _ struct{}) (page.Node, error) {
+func (n *Node) ServePage(dialer *impersonation.Dialer, rates *timeseries.History) page.Source {
+	question := impersonation.NewQuestion(dialer, "consensus", func(ctx context.Context, _ struct{}) (page.Node, error) {
 		ctx, cancel := context.WithTimeout(ctx, pluginWait)
 		defer cancel()
 		own := page.Node{
@@ -44,7 +44,7 @@ func (n *Node) ServePage(dialer *delegate.Dialer, rates *history.History) page.S
 		return own, nil
 	})
 	return page.Source{
-		Ask:   func(ctx context.Context) []delegate.Reply[page.Node] { return question.AskAll(ctx, struct{}{}) },
+		Ask:   func(ctx context.Context) []impersonation.Reply[page.Node] { return question.AskAll(ctx, struct{}{}) },
 		Image: n.Log.Image, Report: n.Topics.Report, Rates: rates.TopicRates,
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/replication/loglet"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 // Loglets is what Topics reads of a loglet.Set.

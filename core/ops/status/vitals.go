@@ -9,26 +9,26 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/loglet"
-	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Vitals tells operators what this broker sees of its links, its disks and its plugins. It implements api.Vitals.
 type Vitals struct {
-	Cluster  func() string // as in causes.View
-	Status   func() vitals.Status
+	Cluster  func() string // as in diagnosis.View
+	Status   func() grayfailure.Status
 	Image    func() *metadata.Image
 	Backends *Backends
-	// MissingVote is as in causes.View.
+	// MissingVote is as in diagnosis.View.
 	MissingVote func() string
 	// HeartbeatAges is that of the controller.
 	HeartbeatAges func() map[int32]time.Duration
 	Clock         *clock.Cluster
-	// FileEdits is as in causes.View. It may be nil.
-	FileEdits func() *causes.FileEdits
+	// FileEdits is as in diagnosis.View. It may be nil.
+	FileEdits func() *diagnosis.FileEdits
 	// Started is when the broker started.
 	Started time.Time
 	// CommitDir is the directory of the commit log.
@@ -36,11 +36,11 @@ type Vitals struct {
 }
 
 // View implements api.Vitals. It asks no other broker, and waits for no disk.
-func (v Vitals) View(ctx context.Context) causes.View {
+func (v Vitals) View(ctx context.Context) diagnosis.View {
 	ages := map[int32]time.Duration{}
 	maps.Copy(ages, v.HeartbeatAges()) // before the image, so that Index covers the senders' registrations
 	s, img, plugins := v.Status(), v.Image(), v.Backends.survey(ctx)
-	view := causes.View{
+	view := diagnosis.View{
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, HeartbeatAges: ages, Lost: s.Lost, Sidelined: map[int32]string{},
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
@@ -61,7 +61,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	}
 	for _, l := range s.Links {
 		// A link that is waiting is evidence for nothing yet, and late answers say little while this process lacks CPU.
-		if l.State != vitals.Waiting && (l.State != vitals.Lossy || !s.Starved) {
+		if l.State != grayfailure.Waiting && (l.State != grayfailure.Lossy || !s.Starved) {
 			view.Links = append(view.Links, linkOf(l))
 		}
 	}
@@ -74,12 +74,12 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	return view
 }
 
-func (v Vitals) stallOf(j vitals.Job) causes.Stall {
-	s := causes.Stall{Job: "the job " + strconv.Quote(j.Name), Millis: j.Behind.Milliseconds()}
+func (v Vitals) stallOf(j grayfailure.Job) diagnosis.Stall {
+	s := diagnosis.Stall{Job: "the job " + strconv.Quote(j.Name), Millis: j.Behind.Milliseconds()}
 	switch j.Name {
-	case vitals.JobCommitLog:
+	case grayfailure.JobCommitLog:
 		s.Job, s.Dir = "the commit log", v.CommitDir
-	case vitals.JobConsensus:
+	case grayfailure.JobConsensus:
 		s.Job, s.Dir = "the plugin for metadata", v.Backends.Dir
 	}
 	if backend, ok := strings.CutSuffix(j.Name, loglet.SyncJob); ok {
@@ -88,15 +88,15 @@ func (v Vitals) stallOf(j vitals.Job) causes.Stall {
 	return s
 }
 
-func linkOf(l vitals.Link) causes.Link {
-	out := causes.Link{Peer: l.Peer, Address: l.Address, State: causes.Up, Heard: l.Heard}
+func linkOf(l grayfailure.Link) diagnosis.Link {
+	out := diagnosis.Link{Peer: l.Peer, Address: l.Address, State: diagnosis.Up, Heard: l.Heard}
 	switch {
-	case l.State == vitals.Refused:
-		out.State = causes.Refused
-	case l.State == vitals.Lossy:
-		out.State = causes.Lossy
+	case l.State == grayfailure.Refused:
+		out.State = diagnosis.Refused
+	case l.State == grayfailure.Lossy:
+		out.State = diagnosis.Lossy
 	case l.State.Down():
-		out.State, out.Error = causes.Silent, telling(l.Error)
+		out.State, out.Error = diagnosis.Silent, telling(l.Error)
 	}
 	if l.State.Down() {
 		out.FailingFor, out.HangsUp = l.For, l.HangsUp
@@ -113,14 +113,14 @@ func (Vitals) Describe(out chan<- *prometheus.Desc) { out <- peerUnreachable }
 // Collect implements prometheus.Collector.
 func (v Vitals) Collect(out chan<- prometheus.Metric) {
 	view, series := v.View(context.Background()), map[[3]string]bool{}
-	add := func(port causes.Port, links []causes.Link) {
+	add := func(port diagnosis.Port, links []diagnosis.Link) {
 		for _, l := range links {
-			if l.State != causes.Up {
+			if l.State != diagnosis.Up {
 				series[[3]string{strconv.Itoa(int(l.Peer)), string(port), l.Address}] = true
 			}
 		}
 	}
-	add(causes.ClusterPort, view.Links)
+	add(diagnosis.ClusterPort, view.Links)
 	for _, b := range view.Backends {
 		add(b.Port, b.Links)
 	}

@@ -2,7 +2,7 @@
 // broker, which are deleted or set aside, and which may have lost records. Its caller opens the logs and replicates them.
 //
 // Guarantee: a directory is deleted only if it is the broker's own and the metadata records its deletion or move. Any
-// other directory stays where it is, or is set aside (package aside).
+// other directory stays where it is, or is set aside (package quarantine).
 //
 // A running broker has one [Dir]. For each image, from one goroutine at a time:
 //

@@ -5,7 +5,7 @@ import (
 	"cmp"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // PartitionID identifies a partition in the metadata.
@@ -28,6 +28,6 @@ type Key struct {
 
 func (k Key) id() PartitionID { return PartitionID{k.TopicID, k.Partition} }
 
-func (k Key) origin() aside.Origin {
-	return aside.Origin{Topic: k.Topic, TopicID: k.TopicID, Partition: k.Partition}
+func (k Key) origin() quarantine.Origin {
+	return quarantine.Origin{Topic: k.Topic, TopicID: k.TopicID, Partition: k.Partition}
 }

@@ -12,9 +12,9 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // partitionDirs gives partitions their directories and takes them back.
@@ -23,13 +23,13 @@ type partitionDirs struct {
 	dataDir    string
 	self       int32
 	log        *slog.Logger
-	aside      *aside.Store
+	aside      *quarantine.Store
 	risks      *LossRisks
 	moveEpochs *moveEpochs
-	parked     map[aside.Origin]aside.Parked
+	parked     map[quarantine.Origin]quarantine.Parked
 }
 
-func openPartitionDirs(cfg *Config, store *aside.Store, risks *LossRisks, logger *slog.Logger) (pd *partitionDirs, err error) {
+func openPartitionDirs(cfg *Config, store *quarantine.Store, risks *LossRisks, logger *slog.Logger) (pd *partitionDirs, err error) {
 	pd = &partitionDirs{fs: cfg.FS, dataDir: cfg.DataDir, self: cfg.BrokerID, log: logger, aside: store, risks: risks}
 	if err := store.Sweep(); err != nil {
 		return nil, fmt.Errorf("remove unfinished copies: %w", err)
@@ -122,7 +122,7 @@ func (pd *partitionDirs) keep(key Key, highWatermark int64, d disposition) error
 	}
 	name, err := pd.aside.Park(key.origin(), highWatermark, d.reason)
 	if err == nil {
-		pd.parked[key.origin()] = aside.Parked{Name: name, HighWatermark: highWatermark}
+		pd.parked[key.origin()] = quarantine.Parked{Name: name, HighWatermark: highWatermark}
 	}
 	return err
 }

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // Stray is a partition of a broker that an image does not assign to that broker. If the broker starts
@@ -104,7 +104,7 @@ func listPartitions(fsys disk.FS, dataDir string) (out []listed, err error) {
 	}
 	for _, name := range names {
 		former, stray := log.NameBeforeStray(name)
-		topic, partition, ok := aside.ParsePartition(cmp.Or(former, name))
+		topic, partition, ok := quarantine.ParsePartition(cmp.Or(former, name))
 		if !ok {
 			continue
 		}

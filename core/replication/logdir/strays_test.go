@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // partitionOnDisk creates a partition directory with a small segment.
@@ -106,7 +106,7 @@ func TestParsePartitionDir(t *testing.T) {
 		{"orders-3.abc.deleted", "", 0, false},
 	}
 	for _, tt := range tests {
-		topic, partition, ok := aside.ParsePartition(tt.name)
+		topic, partition, ok := quarantine.ParsePartition(tt.name)
 		if topic != tt.topic || partition != tt.partition || ok != tt.ok {
 			t.Errorf("%q is %q, %d, %v; want %q, %d, %v", tt.name, topic, partition, ok, tt.topic, tt.partition, tt.ok)
 		}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -111,7 +111,7 @@ func TestRecordsWithoutALabelAreKeptInAStore(t *testing.T) {
 	for unclean, want := range map[bool][]string{false: {"destroy 2"}, true: nil} {
 		onBroker(t, func(b *broker) {
 			dir := b.TempDir()
-			b.aside = aside.New(disk.OS{}, dir, slog.New(slog.DiscardHandler))
+			b.aside = quarantine.New(disk.OS{}, dir, slog.New(slog.DiscardHandler))
 			b.startUnder(2)
 			b.beginThirdJoin()
 			b.writeThird()

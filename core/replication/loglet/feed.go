@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/checksum"
-	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -32,7 +32,7 @@ type delivery struct {
 // A feed opens a loglet's group and delivers its log in order, across restarts of the backend.
 type feed struct {
 	process *process
-	guard   *majority.Guard
+	guard   *checkquorum.Guard
 	loglet  func() (*metadata.Image, *metadata.Loglet)
 	log     *slog.Logger
 	out     chan delivery
@@ -174,7 +174,7 @@ func (f *feed) follow(ctx context.Context, running *Backend) error {
 }
 
 // keepGuarding runs a guarded log until stop is called.
-func keepGuarding(ctx context.Context, log majority.Log) (stop func()) {
+func keepGuarding(ctx context.Context, log checkquorum.Log) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { log.Run(ctx) })

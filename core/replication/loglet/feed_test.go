@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/majority"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -81,7 +81,7 @@ func (*lendingStore) SubscribeSharing(context.Context, consensus.GroupID, uint64
 func TestGuardedStoreIsReadWithoutCopying(t *testing.T) {
 	var backend Backend = &lendingStore{storedLog{follows: true, entries: make([]consensus.Entry, 2), readErr: io.EOF}}
 	f := feed{
-		guard:  majority.NewWitness(majority.Config{}, slog.New(slog.DiscardHandler)).Guard(theLoglet, nil),
+		guard:  checkquorum.NewWitness(checkquorum.Config{}, slog.New(slog.DiscardHandler)).Guard(theLoglet, nil),
 		loglet: func() (*metadata.Image, *metadata.Loglet) { return nil, &metadata.Loglet{ID: theLoglet} },
 		out:    make(chan delivery, 2),
 		next:   1,

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // member is this broker's part in one loglet. The goroutine in run applies the log, and decides everything else
@@ -38,7 +38,7 @@ type member struct {
 	resignation atomic.Pointer[resignation]
 	status      atomic.Pointer[Status]
 	spell       atomic.Pointer[spell] // nil while there is a leader; only run replaces it
-	step        vitals.Step           // one turn of run
+	step        grayfailure.Step      // one turn of run
 	followed    atomic.Uint64         // the last term in which its partitions matched the log; see noteFollowed
 
 	// The rest belongs to run.

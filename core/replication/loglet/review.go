@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // maxHandOvers is how often a leader tries to hand over to the preferred leader before it stays.
@@ -258,7 +258,7 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 // successorCanWin judges an election among this member and the others. It is for a hand-over that can wait, so it
 // avoids every member whose recent syncs have taken longer than an election lasts.
 func (m *member) successorCanWin(others []int32) bool {
-	return m.vitals.Verdict().SuccessorCanWin(vitals.Election{
+	return m.vitals.Verdict().SuccessorCanWin(grayfailure.Election{
 		Leader: m.cfg.BrokerID, Voters: m.loglet.Brokers(),
 		Up:   func(id int32) bool { return slices.Contains(others, id) },
 		Slow: func(id int32) bool { return m.roster.slowSyncOf(id) > m.cfg.ReportInterval },

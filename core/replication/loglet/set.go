@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/logletstate"
-	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -29,7 +29,7 @@ type shared struct {
 	log         *slog.Logger
 	vitals      Vitals
 	space       *memberSpace
-	witness     *majority.Witness
+	witness     *checkquorum.Witness
 }
 
 func (s *shared) report(ctx context.Context, r logletstate.Report) error {
@@ -43,7 +43,7 @@ type Set struct {
 	cleanup cleanup
 	// wantsImage makes the next image wake the supervisor, even if the members stay the same.
 	wantsImage atomic.Bool
-	stopping   vitals.Step // the supervisor's wait for a member whose loglet is gone
+	stopping   grayfailure.Step // the supervisor's wait for a member whose loglet is gone
 	offers     offers
 	kick       chan struct{} // members has changed
 
@@ -72,7 +72,7 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 		kick:      make(chan struct{}, 1),
 		processes: map[string]*process{},
 	}
-	s.witness = majority.NewWitness(majority.Config{ReplicaID: cfg.ReplicaID, Lease: cfg.silentAfter(), Peers: peers}, log)
+	s.witness = checkquorum.NewWitness(checkquorum.Config{ReplicaID: cfg.ReplicaID, Lease: cfg.silentAfter(), Peers: peers}, log)
 	s.state.Store(&setState{})
 	ledger := newLedger()
 	s.cleanup = cleanup{
@@ -87,7 +87,7 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 }
 
 // UseWitness makes the members answer through the broker's witness, and use its lease. Call it before the first image.
-func (s *Set) UseWitness(w *majority.Witness) { s.witness = w }
+func (s *Set) UseWitness(w *checkquorum.Witness) { s.witness = w }
 
 // Update passes on an image, and the slots on this broker that differ from the last one. Call it after Prepare for every
 // image from this process's registration on, one call at a time. It does not block.

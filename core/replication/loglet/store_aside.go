@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 const (
@@ -25,7 +25,7 @@ var errNotYet = fmt.Errorf("%w: the log is not set aside yet", consensus.ErrUnav
 
 // UseAside lets the set move the records of removed loglets from external stores to this node's disk. Call it before the
 // first image.
-func (s *Set) UseAside(store *aside.Store) { s.cleanup.evacuator.aside = store }
+func (s *Set) UseAside(store *quarantine.Store) { s.cleanup.evacuator.aside = store }
 
 // onStore reports whether a backend, which may be nil, keeps its logs in an external store. All members of a loglet then
 // share one log, and deleting the backend's directory does not remove it (rule E4 of the contract).
@@ -33,7 +33,7 @@ func onStore(backend Backend) bool { return backend != nil && backend.Describe()
 
 // An evacuator sets aside records from a log in a store: those of every partition that is not known to have left cleanly.
 type evacuator struct {
-	aside  *aside.Store // nil if such logs stay in their stores
+	aside  *quarantine.Store // nil if such logs stay in their stores
 	ledger *ledger
 }
 
@@ -69,7 +69,7 @@ func (e *evacuator) evacuate(ctx context.Context, p *process, backend Backend, g
 		return err
 	}
 	labels := g.Slots()
-	err = e.save(ctx, backend, g.ID, last, func(slot uint32) (aside.Origin, bool) { return inDoubt(slot, labels, img) })
+	err = e.save(ctx, backend, g.ID, last, func(slot uint32) (quarantine.Origin, bool) { return inDoubt(slot, labels, img) })
 	if _, final := errors.AsType[damaged](err); final || errors.Is(err, disk.ErrDamaged) {
 		p.log.Warn("cannot read the log of a removed loglet; it stays in the store", "loglet", g.ID, "error", err)
 		e.ledger.noteUnreadable(id)
@@ -100,9 +100,9 @@ func endAsLeader(ctx context.Context, backend Backend, g consensus.GroupID) (uin
 
 // save sets aside the batches of the chosen slots, from the group's snapshot up to index last. The earlier ones are on the
 // members' disks.
-func (e *evacuator) save(ctx context.Context, backend Backend, g consensus.GroupID, last uint64, choose func(slot uint32) (aside.Origin, bool)) error {
+func (e *evacuator) save(ctx context.Context, backend Backend, g consensus.GroupID, last uint64, choose func(slot uint32) (quarantine.Origin, bool)) error {
 	reason := fmt.Sprintf("the partition left the store's log of loglet %d uncleanly; the topic may lack the last of these records", g)
-	return e.aside.SaveStream(reason, func(add func(aside.Origin, []byte) error) error {
+	return e.aside.SaveStream(reason, func(add func(quarantine.Origin, []byte) error) error {
 		var failed error
 		r := batchReader{sink: func(slot uint32, batches []byte) error {
 			if origin, ok := choose(slot); ok {
@@ -125,17 +125,17 @@ func (e *evacuator) save(ctx context.Context, backend Backend, g consensus.Group
 }
 
 // inDoubt reports whether the log may hold the last copy of a record of a slot that has left, and names its partition.
-func inDoubt(slot uint32, labels map[uint32]Label, img *metadata.Image) (aside.Origin, bool) {
+func inDoubt(slot uint32, labels map[uint32]Label, img *metadata.Image) (quarantine.Origin, bool) {
 	label, labeled := labels[slot]
 	return originOf(slot, label, img), !labeled || !label.released(img)
 }
 
 // originOf names the partition of a slot. The label is zero if the partition joined while this member was down.
-func originOf(slot uint32, l Label, img *metadata.Image) aside.Origin {
+func originOf(slot uint32, l Label, img *metadata.Image) quarantine.Origin {
 	if t, ok := img.TopicByID(l.Topic); ok {
-		return aside.Origin{Topic: t.Name, TopicID: l.Topic, Partition: l.Partition}
+		return quarantine.Origin{Topic: t.Name, TopicID: l.Topic, Partition: l.Partition}
 	}
-	o := aside.Origin{Partition: l.Partition}
+	o := quarantine.Origin{Partition: l.Partition}
 	binary.BigEndian.PutUint32(o.TopicID[:], slot) // keeps the slots apart; an id without a name is not stored
 	return o
 }

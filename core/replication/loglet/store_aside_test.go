@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
@@ -73,7 +73,7 @@ func (l *storedLog) Subscribe(_ context.Context, _ consensus.GroupID, _ uint64, 
 }
 
 // offsetsAside lists what the entries in dir hold, which must contain nothing else.
-func offsetsAside(t *testing.T, store *aside.Store, dir string) (all string) {
+func offsetsAside(t *testing.T, store *quarantine.Store, dir string) (all string) {
 	entries, err := store.List()
 	must.NoError(t, err)
 	if files, _ := os.ReadDir(dir); len(files) != len(entries) {
@@ -135,7 +135,7 @@ func TestALogIsSetAsideBeforeItLeavesItsStore(t *testing.T) {
 				if tt.sealed {
 					group.Labels[0].Partition = 1
 				}
-				set, store := NewSet(DefaultConfig(), storeShelf{&shelf{group: group}}, nil, nil, nil, quiet), aside.New(l, dir, quiet)
+				set, store := NewSet(DefaultConfig(), storeShelf{&shelf{group: group}}, nil, nil, nil, quiet), quarantine.New(l, dir, quiet)
 				set.UseAside(store)
 				c, p := &set.cleanup, set.process("raft")
 				c.matched.Store(d.Snapshot())

@@ -5,15 +5,15 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/majority"
+	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 func TestLeaderOnAStoreNeedsMostMembers(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.aside = quarantine.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
 		wantLeads := func(confirmed bool) {
 			b.Helper()
 			b.fail("majority", map[bool]error{false: errBroken}[confirmed])
@@ -40,10 +40,10 @@ func TestMemberConfirmsOnlyATermThatItCanFollow(t *testing.T) {
 		"it repeats an epoch":   func(b *broker) { b.locked(func() { b.partitions[1].log.HighWatermark = 5 }) },
 	} {
 		onBroker(t, func(b *broker) {
-			b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+			b.aside = quarantine.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
 			confirms := func() bool {
 				lead, _ := b.replica().LeaderFor(consensus.Metadata)
-				confirmed, err := b.set.witness.Confirm(b.Context(), majority.Claim{Group: theLoglet, Term: lead.Term, Leader: lead.Leader, Member: 1})
+				confirmed, err := b.set.witness.Confirm(b.Context(), checkquorum.Claim{Group: theLoglet, Term: lead.Term, Leader: lead.Leader, Member: 1})
 				is(b, err, nil)
 				return confirmed
 			}
@@ -60,7 +60,7 @@ func TestMemberConfirmsOnlyATermThatItCanFollow(t *testing.T) {
 // The member would otherwise join the ISR with other records than its leader has.
 func TestMemberHoldsNoSealBeforeItsCommittedRecords(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.aside = quarantine.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
 		b.startUnder(2)
 		b.locked(func() { b.partitions[1].log.HighWatermark = 5 })
 		b.commit(op{kind: opSeal, slot: 1})
@@ -70,7 +70,7 @@ func TestMemberHoldsNoSealBeforeItsCommittedRecords(t *testing.T) {
 
 func TestLeaderOnAStoreRepeatsNoEpoch(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.aside = quarantine.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
 		b.change(func(l *metadata.Loglet) { l.Terms, l.Leader = 1, 2 }) // the store has lost that term
 		b.start()
 		b.elect(1)
@@ -85,7 +85,7 @@ func TestLeaderOnAStoreRepeatsNoEpoch(t *testing.T) {
 // A backend asks for a snapshot when its store has lost values.
 func TestAnIdleLogletOnAStoreSavesARequestedSnapshot(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.aside = quarantine.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
 		b.startUnder(1)
 		b.pass(2 * b.cfg.CheckpointInterval)
 		b.want("snapshots")

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // maxFormerLabels bounds the labels that a group in a store keeps of partitions that have left cleanly. If the log still
@@ -21,15 +21,15 @@ type strays struct {
 	evacuator *evacuator
 
 	mu    sync.Mutex
-	slots map[uint32]aside.Origin
+	slots map[uint32]quarantine.Origin
 	last  uint64 // none is known after this index
 }
 
-func (s *strays) add(slot uint32, origin aside.Origin, index uint64) {
+func (s *strays) add(slot uint32, origin quarantine.Origin, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.slots == nil {
-		s.slots = map[uint32]aside.Origin{}
+		s.slots = map[uint32]quarantine.Origin{}
 	}
 	s.slots[slot], s.last = origin, max(s.last, index)
 }
@@ -45,7 +45,7 @@ func (s *strays) setAside(ctx context.Context, backend Backend, g consensus.Grou
 	}
 	err := errNotYet
 	if s.evacuator.aside != nil {
-		err = s.evacuator.save(ctx, backend, g, last, func(slot uint32) (aside.Origin, bool) {
+		err = s.evacuator.save(ctx, backend, g, last, func(slot uint32) (quarantine.Origin, bool) {
 			origin, ok := slots[slot]
 			return origin, ok
 		})

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -48,7 +48,7 @@ func TestStraysAreSetAsideBeforeAStoreIsTrimmed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onBroker(t, func(b *broker) {
 				dir := b.TempDir()
-				b.aside = aside.New(fillable{world: b.world}, dir, slog.New(slog.DiscardHandler))
+				b.aside = quarantine.New(fillable{world: b.world}, dir, slog.New(slog.DiscardHandler))
 				b.startUnder(2)
 				for _, do := range tt.steps {
 					do(b)
@@ -72,7 +72,7 @@ func TestStraysAreSetAsideBeforeAStoreIsTrimmed(t *testing.T) {
 }
 
 func TestCutKnowsOfTheStore(t *testing.T) {
-	for want, store := range map[string]*aside.Store{"on a store: false": nil, "on a store: true": aside.New(disk.OS{}, t.TempDir(), slog.New(slog.DiscardHandler))} {
+	for want, store := range map[string]*quarantine.Store{"on a store: false": nil, "on a store: true": quarantine.New(disk.OS{}, t.TempDir(), slog.New(slog.DiscardHandler))} {
 		onBroker(t, func(b *broker) {
 			b.aside = store
 			b.start()

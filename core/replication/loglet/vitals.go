@@ -4,18 +4,18 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
-// Vitals judges this broker and its links. *vitals.Monitor implements it. No method blocks.
+// Vitals judges this broker and its links. *grayfailure.Monitor implements it. No method blocks.
 type Vitals interface {
 	// Check returns why this broker should not lead, or nil.
 	Check(ctx context.Context) error
 	// Reaches reports whether the link to another broker works.
 	Reaches(broker int32) bool
 	// Verdict returns the latest verdict on all brokers.
-	Verdict() *vitals.Verdict
+	Verdict() *grayfailure.Verdict
 	// Longest returns the longest recent step of a watched job.
 	Longest(job string) time.Duration
 	// Watch has a job judged by the age of its oldest unfinished step, until stop is called.
@@ -30,7 +30,7 @@ type unwatched struct{}
 
 func (unwatched) Check(context.Context) error               { return nil }
 func (unwatched) Reaches(int32) bool                        { return true }
-func (unwatched) Verdict() *vitals.Verdict                  { return &vitals.Verdict{} }
+func (unwatched) Verdict() *grayfailure.Verdict             { return &grayfailure.Verdict{} }
 func (unwatched) Longest(string) time.Duration              { return 0 }
 func (unwatched) Watch(string, func() time.Duration) func() { return func() {} }
 

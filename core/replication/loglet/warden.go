@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 const (
@@ -85,7 +85,7 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (i
 		return stepDownInput{}
 	}
 	verdict := w.vitals.Verdict()
-	in.needed = !verdict.SuccessorCanWin(vitals.Election{
+	in.needed = !verdict.SuccessorCanWin(grayfailure.Election{
 		Leader: w.cfg.BrokerID, Voters: l.Brokers(), Unfit: true,
 		Up: func(id int32) bool { return up(img, id) },
 	})

@@ -14,17 +14,17 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // world is the Node, the Peers, the Controller and the Vitals of a Set. It notes what the Set does as events of several kinds.
 type world struct {
 	cluster *consensustest.FakeCluster
-	aside   *aside.Store // nil unless the backend is on a store
+	aside   *quarantine.Store // nil unless the backend is on a store
 
 	mu       sync.Mutex
 	faults   map[string]error
@@ -97,11 +97,11 @@ func (w *world) Longest(string) time.Duration              { return 0 }
 func (w *world) Reaches(id int32) bool                     { return w.fault(fmt.Sprint("link ", id)) == nil }
 func (w *world) Watch(string, func() time.Duration) func() { return func() {} }
 
-func (w *world) Verdict() *vitals.Verdict {
+func (w *world) Verdict() *grayfailure.Verdict {
 	if w.fault("stall") != nil {
-		return &vitals.Verdict{Stall: "it hangs", Idle: map[int32]bool{2: true, 3: true}}
+		return &grayfailure.Verdict{Stall: "it hangs", Idle: map[int32]bool{2: true, 3: true}}
 	}
-	return &vitals.Verdict{}
+	return &grayfailure.Verdict{}
 }
 
 func (w *world) Offers() (offers []metadata.Offer, _ <-chan struct{}) {

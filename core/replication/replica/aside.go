@@ -5,11 +5,11 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // Aside returns what this broker has set aside. Remove entries with RemoveAside.
-func (m *Manager) Aside() *aside.Store { return m.aside }
+func (m *Manager) Aside() *quarantine.Store { return m.aside }
 
 // Unassigned counts the open replicas that img no longer gives to this broker. Each is set aside or deleted before it
 // stops counting.
@@ -34,6 +34,6 @@ func (m *Manager) RemoveAside(name string) error {
 	return erase()
 }
 
-func (r *localReplica) origin() aside.Origin {
-	return aside.Origin{Topic: r.topic, TopicID: r.key.topic, Partition: r.key.partition}
+func (r *localReplica) origin() quarantine.Origin {
+	return quarantine.Origin{Topic: r.topic, TopicID: r.key.topic, Partition: r.key.partition}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
@@ -121,7 +121,7 @@ func TestFollowerKeepsWhatItCannotSetAside(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		p.must(p.receive(p.response(3, 3)))
 		roomy := p.m.aside
-		p.m.aside = aside.New(withoutLinks{withoutRoom{p.m.cfg.fs()}}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
+		p.m.aside = quarantine.New(withoutLinks{withoutRoom{p.m.cfg.fs()}}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
 		if err := p.receive(p.divergence(1)); !errors.Is(err, errNotAside) || p.failure.Load() != nil {
 			t.Errorf("got %v, want %v and no disk failure", err, errNotAside)
 		}

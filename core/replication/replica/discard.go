@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // errCommitted is returned for a removal that would lose committed records.
@@ -165,8 +165,8 @@ func (d *discarder) cannotEndAt(offset int64) bool {
 // so it doubts every record.
 type stoppedDiscarder struct {
 	log    *log.Log
-	origin aside.Origin
-	aside  *aside.Store
+	origin quarantine.Origin
+	aside  *quarantine.Store
 }
 
 // cut sets the records from an offset on aside, and then removes them. It returns the entry's name, or "" if compaction has

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // The log has the offsets 0 to 4, of which 0 to 2 are committed.
@@ -103,7 +103,7 @@ func TestTruncationInTwoStepsSetsEverythingAside(t *testing.T) {
 					second := copyInNextEpoch(4, 0)
 					p.elect(metadata.NoLeader)
 					p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: []int32{2}, Unclean: true})
-					p.m.aside = aside.New(withRoomFor{p.m.cfg.fs(), tt.room}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
+					p.m.aside = quarantine.New(withRoomFor{p.m.cfg.fs(), tt.room}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
 
 					for last := p.lastEpoch(); last > shared; last = p.lastEpoch() {
 						resp := p.divergence(1)
@@ -148,7 +148,7 @@ func TestThreeUncleanElectionsLoseNoRecord(t *testing.T) {
 		}
 		synctest.Wait()
 		m := c.nodes[1].manager()
-		m.aside = aside.New(withRoomFor{m.cfg.fs(), 0}, m.cfg.DataDir, slog.New(slog.DiscardHandler))
+		m.aside = quarantine.New(withRoomFor{m.cfg.fs(), 0}, m.cfg.DataDir, slog.New(slog.DiscardHandler))
 		c.isolate(1, false)
 		c.isolate(2, false)
 		c.awaitISR(topic, 1, 2)

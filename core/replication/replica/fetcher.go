@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -32,7 +32,7 @@ type fetcher struct {
 	reports *partitionSet[*followerRole] // partitions whose durable end has moved
 	changed *partitionSet[*followerRole] // partitions whose position may differ from the session's
 
-	step vitals.Step // the part of run that waits neither for work nor for the leader
+	step grayfailure.Step // the part of run that waits neither for work nor for the leader
 
 	mu   sync.Mutex
 	want map[*followerRole]int32 // partitions to fetch and their leader epochs

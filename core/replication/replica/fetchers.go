@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // following holds a fetcher for each leader that this broker copies from. OnImage assigns the partitions,
@@ -89,7 +89,7 @@ func (fs *following) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	running := map[*fetcher]context.CancelFunc{}
-	defer fs.vitals.Watch(vitals.JobFetcher, fs.oldestStep)()
+	defer fs.vitals.Watch(grayfailure.JobFetcher, fs.oldestStep)()
 	for {
 		busy := fs.prune()
 		fs.running.Store(&busy)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
@@ -68,7 +68,7 @@ func TestFollowerSetsAsideWithoutRoom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			asFollower(t, func(t *testing.T, p fixture) {
 				p.must(p.receive(p.response(9, 9)))
-				p.m.aside = aside.New(withRoomFor{p.m.cfg.fs(), tt.room}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
+				p.m.aside = quarantine.New(withRoomFor{p.m.cfg.fs(), tt.room}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
 				for _, cut := range tt.cuts {
 					resp := p.divergence(cut)
 					resp.LogStartOffset = tt.leaderStart
@@ -98,7 +98,7 @@ func TestLinksOutliveTheFollowersMemory(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		p.must(p.receive(p.response(9, 9)))
 		roomy := p.m.aside
-		p.m.aside = aside.New(withRoomFor{p.m.cfg.fs(), 0}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
+		p.m.aside = quarantine.New(withRoomFor{p.m.cfg.fs(), 0}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
 		if err := p.receive(p.divergence(4)); !errors.Is(err, errDiverged) {
 			t.Fatalf("got %v, want to wait for the ISR", err)
 		}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
@@ -163,13 +163,13 @@ func TestLacksRecords(t *testing.T) {
 
 type fixedStatus struct {
 	unwatched
-	status vitals.Status
+	status grayfailure.Status
 }
 
-func (v fixedStatus) Status() vitals.Status { return v.status }
+func (v fixedStatus) Status() grayfailure.Status { return v.status }
 
 func TestBrokerWithStaleMetadataKeepsTombstones(t *testing.T) {
-	for _, status := range []vitals.Status{{Lost: "no links"}, {Sidelined: "its metadata lags"}} {
+	for _, status := range []grayfailure.Status{{Lost: "no links"}, {Sidelined: "its metadata lags"}} {
 		asFollower(t, func(t *testing.T, p fixture) {
 			p.m.UseVitals(fixedStatus{status: status})
 			if policy, _ := (logOwner{p.Partition}).CleanPolicy(); !policy.KeepTombstones || policy.KeepMarkersBefore != allMarkers {

@@ -24,7 +24,7 @@ type handover struct {
 
 func (h *handover) expected() bool { return h.ill.Load() || h.stopping.Load() }
 
-// HoldAcks implements vitals.Leaders.
+// HoldAcks implements grayfailure.Leaders.
 func (m *Manager) HoldAcks(hold bool) {
 	held := m.handover.ill.Swap(hold)
 	if held && !hold {
@@ -34,10 +34,10 @@ func (m *Manager) HoldAcks(hold bool) {
 	}
 }
 
-// AckedEarly implements vitals.Leaders.
+// AckedEarly implements grayfailure.Leaders.
 func (m *Manager) AckedEarly() bool { return m.handover.ackedEarly.Swap(false) }
 
-// Unreplicated implements vitals.Leaders.
+// Unreplicated implements grayfailure.Leaders.
 func (m *Manager) Unreplicated() (records int64) {
 	for p := range trie.Values(m.partitions.current()) {
 		l := p.inSync.current()

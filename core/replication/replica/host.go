@@ -3,13 +3,13 @@ package replica
 import (
 	"log/slog"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // localBroker is what every part of the package knows about the broker that it runs in.
@@ -29,7 +29,7 @@ type host struct {
 
 	files       *filecache.Cache
 	dir         *logdir.Dir
-	aside       *aside.Store
+	aside       *quarantine.Store
 	risks       *logdir.LossRisks
 	checkpoints *checkpointer
 	repairs     *Repairs
@@ -49,7 +49,7 @@ type host struct {
 	commitTimes commitTimes
 	// leaderSteps times what acknowledgements wait for: appends, and reads for followers. Consumers' reads do not count,
 	// because those of old records are slow on any broker.
-	leaderSteps vitals.Steps
+	leaderSteps grayfailure.Steps
 }
 
 func (h *host) startDeferredSync() {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/replica/isr"
 	"github.com/quorate/quorate/protocol"
 )
@@ -25,7 +25,7 @@ type isrUpdater struct {
 
 	pending *partitionSet[*leaderRole] // those with a change to send
 	delayed *partitionSet[*leaderRole] // see isr.Decision.Delayed
-	step    vitals.Step                // the part of run that waits neither for work nor for the controller
+	step    grayfailure.Step           // the part of run that waits neither for work nor for the controller
 }
 
 func newISRUpdater(b *localBroker, controller ISRChanger, partitions *partitionTable) *isrUpdater {

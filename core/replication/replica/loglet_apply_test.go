@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/replication/loglet"
-	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // asRestarted is like asCarried, but the log was opened with the records c and d above its high watermark.
@@ -74,9 +74,9 @@ func TestCutOnAStoreKeepsWhatItCannotCopy(t *testing.T) {
 	for _, links := range []bool{false, true} {
 		asRestarted(t, func(t *testing.T, p fixture, c carried) {
 			full, silent := withoutRoom{p.m.cfg.fs()}, slog.New(slog.DiscardHandler)
-			p.m.aside = aside.New(withoutLinks{full}, p.m.cfg.DataDir, silent)
+			p.m.aside = quarantine.New(withoutLinks{full}, p.m.cfg.DataDir, silent)
 			if links {
-				p.m.aside = aside.New(full, p.m.cfg.DataDir, silent)
+				p.m.aside = quarantine.New(full, p.m.cfg.DataDir, silent)
 			}
 			if err := c.Cut(2, 2, true); !errors.Is(err, errNotAside) || !p.dispute.open {
 				t.Errorf("links %t: got %v and dispute %t, want %v and a dispute", links, err, p.dispute.open, errNotAside)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // Replay describes what [ReplayLoglets] writes.
@@ -26,7 +26,7 @@ type Replaced struct {
 	Partition string `json:"partition"`
 	From      int64  `json:"from"`
 	End       int64  `json:"end"`
-	Entry     string `json:"entry"` // see package aside
+	Entry     string `json:"entry"` // see package quarantine
 }
 
 // ReplayLoglets is like [logdir.ReplayCommitLog], and then also writes the batches in the backends' logs. It skips a
@@ -93,18 +93,18 @@ type stoppedLogs struct {
 	cfg   Config
 	log   *slog.Logger
 	files *filecache.Cache
-	aside *aside.Store
+	aside *quarantine.Store
 }
 
 func newStoppedLogs(cfg Config, logger *slog.Logger) stoppedLogs {
 	cfg.Log.Sync = log.SyncElsewhere // Close syncs
-	return stoppedLogs{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), aside: aside.New(cfg.fs(), cfg.DataDir, logger)}
+	return stoppedLogs{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), aside: quarantine.New(cfg.fs(), cfg.DataDir, logger)}
 }
 
 // openLog returns the discarder of a copy, whose log the caller must close.
 func (s stoppedLogs) openLog(c *logdir.Copy) (stoppedDiscarder, error) {
 	l, err := log.Open(filepath.Join(s.cfg.DataDir, c.Dir), s.cfg.Log, s.log, log.WithTopicID(c.TopicID), log.WithFiles(s.files), log.WithFS(s.cfg.fs()))
-	origin := aside.Origin{Topic: c.Topic, TopicID: c.TopicID, Partition: c.Partition}
+	origin := quarantine.Origin{Topic: c.Topic, TopicID: c.TopicID, Partition: c.Partition}
 	return stoppedDiscarder{log: l, origin: origin, aside: s.aside}, err
 }
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -58,7 +58,7 @@ func TestReplayOnAStoppedBroker(t *testing.T) {
 			if len(replaced) != len(tt.aside) {
 				t.Errorf("the replay reports %+v, want %q", replaced, tt.aside)
 			}
-			wantAside(t, &Manager{host: &host{aside: aside.New(disk.OS{}, cfg.DataDir, silent)}}, tt.aside...)
+			wantAside(t, &Manager{host: &host{aside: quarantine.New(disk.OS{}, cfg.DataDir, silent)}}, tt.aside...)
 			withStoppedLog(t, cfg, func(l *log.Log) {
 				if l.End() != tt.end {
 					t.Errorf("the log ends at %d, want %d", l.End(), tt.end)

@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
+	"github.com/quorate/quorate/core/storage/diskquota"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/space"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -82,7 +82,7 @@ func (p *Partition) IsFull() bool {
 	if err != nil {
 		return false
 	}
-	_, full := p.fullReplica(l, space.Full)
+	_, full := p.fullReplica(l, diskquota.Full)
 	return full
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -15,7 +15,7 @@ type reader struct {
 	tier          *tierState
 	highWatermark *watermark
 	cfg           *Config
-	waiter        tier.Waiter // is told when a download has finished
+	waiter        remotelog.Waiter // is told when a download has finished
 	replica       interface {
 		fmt.Stringer
 		logError(doing string, err error) error

@@ -3,7 +3,7 @@ package replica
 import (
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // epochAt is log.Log.EpochAt for both tiers.
@@ -68,7 +68,7 @@ func (rd *reader) findTime(timestamp, end int64) (offset, foundTimestamp int64, 
 }
 
 // findTieredTime uses the store only if it may have the answer. local is the timestamp that the local log has yielded.
-func (rd *reader) findTieredTime(b bounds, timestamp, local int64) (at tier.Position, found bool, err error) {
+func (rd *reader) findTieredTime(b bounds, timestamp, local int64) (at remotelog.Position, found bool, err error) {
 	task, least := rd.tier.task.Load(), timestamp
 	if timestamp == MaxTimestamp {
 		least = max(local, 0)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -43,7 +43,7 @@ func (rd *reader) readTiered(r ReadRequest, b bounds) (res ReadResult, done bool
 		return rd.noRecords(r), true, nil
 	}
 	task, end := rd.tier.task.Load(), rd.readable(r)
-	q := tier.Query{From: r.Offset, UpTo: min(end, b.local), MaxBytes: r.MaxBytes, MinOne: r.MinOne, MaxOffsets: r.MaxOffsets, SkipEmpty: true}
+	q := remotelog.Query{From: r.Offset, UpTo: min(end, b.local), MaxBytes: r.MaxBytes, MinOne: r.MinOne, MaxOffsets: r.MaxOffsets, SkipEmpty: true}
 	x, err := task.Reader().Read(task.Chain(b.pointer), q, rd.waiter)
 	if x == nil && err == nil && b.local >= end { // no record follows, so the empty batches take the consumer to the end
 		q.SkipEmpty = false
@@ -54,7 +54,7 @@ func (rd *reader) readTiered(r ReadRequest, b bounds) (res ReadResult, done bool
 	}
 	res = rd.noRecords(r)
 	switch {
-	case errors.Is(err, tier.ErrPending):
+	case errors.Is(err, remotelog.ErrPending):
 		res.Downloading = true
 	case err != nil:
 		return res, true, rd.tierError(err)
@@ -74,7 +74,7 @@ func (rd *reader) readTiered(r ReadRequest, b bounds) (res ReadResult, done bool
 // copyTiered is ReadLocal for the store.
 func (rd *reader) copyTiered(b bounds, from int64, maxBytes int) ([]byte, error) {
 	task := rd.tier.task.Load()
-	x, err := task.Reader().Read(task.Chain(b.pointer), tier.Query{From: from, UpTo: b.local, MaxBytes: maxBytes, MinOne: true}, rd.waiter)
+	x, err := task.Reader().Read(task.Chain(b.pointer), remotelog.Query{From: from, UpTo: b.local, MaxBytes: maxBytes, MinOne: true}, rd.waiter)
 	if err != nil {
 		return nil, rd.tierError(err)
 	}
@@ -95,7 +95,7 @@ func (rd *reader) noRecords(r ReadRequest) ReadResult {
 
 // tierError converts an error of the store into one that clients retry. It never fails the partition.
 func (rd *reader) tierError(err error) error {
-	if errors.Is(err, tier.ErrPending) {
+	if errors.Is(err, remotelog.ErrPending) {
 		return ErrDownloading
 	}
 	rd.tier.task.Load().ReadFailed(err)

@@ -7,14 +7,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/clock"
-	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/cluster/grayfailure"
 )
 
 // Run fetches from leaders, changes ISRs, runs the loglets, checkpoints high watermarks and does the housekeeping until ctx
 // ends; then it closes every log. An error means that this broker's storage can no longer be trusted.
 // Call it only once.
 func (m *Manager) Run(ctx context.Context) error {
-	defer m.vitals.Watch(vitals.JobLeader, m.leaderSteps.Age)()
+	defer m.vitals.Watch(grayfailure.JobLeader, m.leaderSteps.Age)()
 	g, gctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
 		m.disk.await,

@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
-	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // UseTiering lets partitions keep records in a store, which may be nil. Call it before the first image.
-func (m *Manager) UseTiering(store bucket.Store, cluster tiering.Cluster) {
+func (m *Manager) UseTiering(store objectstore.Store, cluster tiering.Cluster) {
 	var directory tiering.Directory
 	if store != nil && m.cfg.FS == nil {
 		var err error

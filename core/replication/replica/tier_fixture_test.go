@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
@@ -25,7 +25,7 @@ import (
 
 // flakyStore counts sweeps, and fails on demand.
 type flakyStore struct {
-	bucket.Memory
+	objectstore.Memory
 	down         atomic.Bool
 	writeOnly    atomic.Bool
 	refusedReads atomic.Int32
@@ -199,8 +199,8 @@ func (c *tieredCluster) pointer(id metadata.UUID) metadata.Tier {
 	return *cmp.Or(c.image.Load().Tier(id, 0), &metadata.Tier{})
 }
 
-func (c *tieredCluster) objects(id metadata.UUID) []bucket.Object {
-	return c.store.Objects(tier.TopicFolder(id))
+func (c *tieredCluster) objects(id metadata.UUID) []objectstore.Object {
+	return c.store.Objects(remotelog.TopicFolder(id))
 }
 
 // leader returns the leader's replica once it serves.

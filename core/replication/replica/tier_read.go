@@ -64,7 +64,7 @@ func (r *localReplica) endOfEpoch(epoch int32) (largest int32, end int64, ok boo
 	return largest, end, ok
 }
 
-// Downloaded implements tier.Waiter.
+// Downloaded implements remotelog.Waiter.
 func (o tierOwner) Downloaded() { o.subscribers.notifyAll() }
 
 // passesLostChunk reports whether a deletion of tiered records may be an operator's way past a lost chunk.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 func TestRestoreRollsThePointerForward(t *testing.T) {
@@ -100,8 +100,8 @@ func TestRestoredClusterDeletesOnlyWhatItMay(t *testing.T) {
 		}
 	}
 	fill(trimmed, deleted, unknown)
-	c.must(c.store.Memory.Put(t.Context(), tier.Folder(deleted, 0)+"notes.txt", strings.NewReader("an operator's")))
-	all := func() []bucket.Object {
+	c.must(c.store.Memory.Put(t.Context(), remotelog.Folder(deleted, 0)+"notes.txt", strings.NewReader("an operator's")))
+	all := func() []objectstore.Object {
 		return slices.Concat(c.objects(trimmed), c.objects(deleted), c.objects(unknown))
 	}
 	inherited := all()

@@ -6,18 +6,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
-// stepAbort is what chain.StepOf calls the record that gives a switch up.
+// stepAbort is what metalog.StepOf calls the record that gives a switch up.
 const stepAbort = "abort"
 
 var (
 	// steps are the six steps of a switch, and its other ending.
-	steps = []string{chain.StepPrepare, chain.StepFreeze, chain.StepCopy, chain.StepHandOver, chain.StepBegin, chain.StepRetire, stepAbort}
+	steps = []string{metalog.StepPrepare, metalog.StepFreeze, metalog.StepCopy, metalog.StepHandOver, metalog.StepBegin, metalog.StepRetire, stepAbort}
 	// savedSteps are the steps at which a node saves its state.
-	savedSteps = []string{chain.StepPrepare, chain.StepBegin, chain.StepRetire, stepAbort}
+	savedSteps = []string{metalog.StepPrepare, metalog.StepBegin, metalog.StepRetire, stepAbort}
 )
 
 // moment is an instant within a step.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -31,12 +31,12 @@ type tierAuditor struct {
 
 // recordedChunk is a chunk that a pointer leads to.
 type recordedChunk struct {
-	tier.Entry
+	remotelog.Entry
 	batches []byte
 }
 
 // foreignChunk belongs to another cluster with the same prefix.
-var foreignChunk = tier.Folder([16]byte{1}, 0) + tier.Name{End: 1, Version: 1, Era: 1}.String()
+var foreignChunk = remotelog.Folder([16]byte{1}, 0) + remotelog.Name{End: 1, Version: 1, Era: 1}.String()
 
 // newTierAuditor returns nil in runs without tiered topics.
 func newTierAuditor(ctx context.Context, c *cluster) *tierAuditor {
@@ -76,12 +76,12 @@ func (a *tierAuditor) uploading(m *machine, name string) {
 }
 
 // owner returns the present state of a chunk's partition, or nil if that is deleted.
-func (a *tierAuditor) owner(name string) (tier.Name, *metadata.Partition, *metadata.Tier) {
-	chunk, _ := tier.ParseName(path.Base(name))
+func (a *tierAuditor) owner(name string) (remotelog.Name, *metadata.Partition, *metadata.Tier) {
+	chunk, _ := remotelog.ParseName(path.Base(name))
 	img := a.c.auditor.newest()
 	for t := range img.Topics() {
 		for i, p := range t.Partitions {
-			if strings.HasPrefix(name, tier.Folder(t.ID, int32(i))) {
+			if strings.HasPrefix(name, remotelog.Folder(t.ID, int32(i))) {
 				return chunk, p, img.Tier(t.ID, int32(i))
 			}
 		}
@@ -110,7 +110,7 @@ func (a *tierAuditor) deleting(m *machine, name string) {
 func (a *tierAuditor) audit(before, after *metadata.Image) {
 	for key := range after.ChangedTiers(before) {
 		was, is := cmp.Or(before.Tier(key.Topic, key.Partition), &metadata.Tier{Off: true}), after.Tier(key.Topic, key.Partition)
-		folder := tier.Folder(key.Topic, key.Partition)
+		folder := remotelog.Folder(key.Topic, key.Partition)
 		var chain []recordedChunk
 		if t, ok := after.TopicByID(key.Topic); ok && is != nil {
 			of := target{t.Name, key.Partition}
@@ -132,8 +132,8 @@ func (a *tierAuditor) follow(of target, folder string, was, is *metadata.Tier) (
 		return nil, fmt.Errorf("the offsets %d to %d become %d to %d", was.Start, was.End, is.Start, is.End)
 	}
 	ctx, known, next := context.Background(), a.chain(folder), is.Start
-	load := func(ref tier.Ref) (*tier.Trailer, error) { return tier.Load(ctx, &a.store, folder, ref) }
-	for e, err := range (tier.Chain{Folder: folder, Start: is.Start, Head: tier.Ref(is.Chunk)}).Walk(load, func(tier.Entry) bool { return true }) {
+	load := func(ref remotelog.Ref) (*remotelog.Trailer, error) { return remotelog.Load(ctx, &a.store, folder, ref) }
+	for e, err := range (remotelog.Chain{Folder: folder, Start: is.Start, Head: remotelog.Ref(is.Chunk)}).Walk(load, func(remotelog.Entry) bool { return true }) {
 		c, at := recordedChunk{Entry: e}, slices.IndexFunc(known, func(c recordedChunk) bool { return c.Entry == e })
 		switch {
 		case err != nil:
@@ -174,7 +174,7 @@ func (a *tierAuditor) admit(of target, c recordedChunk) error {
 // tiered returns the batches in a partition's chunks.
 func (a *tierAuditor) tiered(img *metadata.Image, of target) (batches []byte) {
 	if t, ok := img.Topic(of.topic); ok {
-		for _, c := range a.chain(tier.Folder(t.ID, of.partition)) {
+		for _, c := range a.chain(remotelog.Folder(t.ID, of.partition)) {
 			batches = append(batches, c.batches...)
 		}
 	}

@@ -5,24 +5,24 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/bootstrap"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
-// nodeDir implements identity.Directory and identity.LogPosition.
+// nodeDir implements bootstrap.Directory and bootstrap.LogPosition.
 type nodeDir struct{ *process }
 
 // local returns what the disk says about itself. fault is that of the previous process.
-func (n nodeDir) local(fault error) identity.Local {
+func (n nodeDir) local(fault error) bootstrap.Local {
 	g := n.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.joinState == joined && g.directories[g.state.Current.Number] == nil {
 		fault = errors.New("the metadata log is missing")
 	}
-	return identity.Local{
+	return bootstrap.Local{
 		Replica: g.replicaID, Observer: g.joinState == observing, Incarnation: g.incarnation,
 		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault, LogPosition: n,
 	}
@@ -48,7 +48,7 @@ func (n nodeDir) Write(position uint64) error {
 
 func (n nodeDir) Found(incarnation string) error {
 	p := n.m.c.plan
-	first := chain.Generation{Backend: p.backends[0].name}
+	first := metalog.Generation{Backend: p.backends[0].name}
 	for id := 1; id <= p.founders; id++ {
 		member := consensus.Member{ReplicaID: uint64(id), BrokerID: int32(id), Address: address(id, peerPort).String(), Role: consensus.Voter}
 		if id == p.learner {
@@ -58,15 +58,15 @@ func (n nodeDir) Found(incarnation string) error {
 	}
 	return n.take(place{
 		joinState: joined, incarnation: incarnation, replicaID: uint64(n.m.host), first: p.backends[0],
-		state: chain.State{Current: first}, directories: map[uint64]*directory{0: newDirectory(first.Members)},
+		state: metalog.State{Current: first}, directories: map[uint64]*directory{0: newDirectory(first.Members)},
 	})
 }
 
 func (n nodeDir) Join(a membership.Admission) error {
 	next := place{joinState: observing, incarnation: a.Generation.Incarnation, replicaID: a.Replica, directories: map[uint64]*directory{}}
 	if !a.Observer {
-		current := chain.Generation{Number: a.Generation.Number, Backend: a.Generation.Backend}
-		next.joinState, next.first, next.state = joining, n.m.c.plan.backend(current.Backend), chain.State{Current: current, Highest: current.Number}
+		current := metalog.Generation{Number: a.Generation.Number, Backend: a.Generation.Backend}
+		next.joinState, next.first, next.state = joining, n.m.c.plan.backend(current.Backend), metalog.State{Current: current, Highest: current.Number}
 	}
 	if g := n.m.stored; g.replicaID != 0 && !n.m.spoiled.Load() {
 		n.m.c.history.violate(goodDisksResume, anyPartition, "%v gives up replica %d", n.m, g.replicaID)

@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/checksum"
-	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/cluster/corruptioncheck"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/restoreplan"
@@ -153,7 +153,7 @@ func (n *restorer) readPresent() (err error) {
 	at.BrokerEpoch = n.present.NextBrokerEpoch
 	n.own.Log, n.own.Changed, n.images = at, kept.written, []*metadata.Image{n.present}
 
-	findings, err := divergence.File{FS: n.m.drive, DataDir: dataDir}.Load()
+	findings, err := corruptioncheck.File{FS: n.m.drive, DataDir: dataDir}.Load()
 	if err != nil {
 		return err
 	}
@@ -252,7 +252,7 @@ func (n *restorer) commit(r *restoration) error {
 	m.stored.wished = r.onto
 	m.stored.place = place{
 		joinState: joined, incarnation: r.incarnation, replicaID: n.replicaID, first: r.onto,
-		state:       chain.State{Current: chain.Generation{Backend: r.onto.name, Members: r.plan.Members}},
+		state:       metalog.State{Current: metalog.Generation{Backend: r.onto.name, Members: r.plan.Members}},
 		directories: map[uint64]*directory{0: newDirectory(r.plan.Members)},
 	}
 	return errors.Join(append(errs, m.drive.SyncDir(dataDir))...)

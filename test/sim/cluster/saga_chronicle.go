@@ -29,7 +29,7 @@ const (
 )
 
 const (
-	// lease is that of core/cluster/majority: the default of broker.session.timeout.ms.
+	// lease is that of core/cluster/checkquorum: the default of broker.session.timeout.ms.
 	lease = 1500 * time.Millisecond
 	// headcountPause is the time between two counts of the nodes that run.
 	headcountPause = 50 * time.Millisecond

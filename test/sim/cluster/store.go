@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
 // spell is how long the store keeps one mood towards a broker.
@@ -34,7 +34,7 @@ var errStore = errors.New("503 Service Unavailable")
 
 // objectStore is the bucket of a run.
 type objectStore struct {
-	bucket.Memory
+	objectstore.Memory
 	c      *cluster
 	mended atomic.Bool // its moods are over
 	down   atomic.Bool // it hangs or fails for all brokers
@@ -47,7 +47,7 @@ type storeClient struct {
 }
 
 // store returns nil in runs without tiered topics.
-func (p *process) store() bucket.Store {
+func (p *process) store() objectstore.Store {
 	if p.m.c.tiers == nil {
 		return nil
 	}
@@ -122,15 +122,15 @@ func (c storeClient) ReadAt(ctx context.Context, name string, p []byte, offset i
 	if bit := c.s.c.seed.draw(time.Microsecond, len(p)); m == storeDamagesBytes && len(p) > 0 && bit>>60 < 8 {
 		p[bit/8%uint64(len(p))] ^= 1 << (bit % 8)
 	}
-	if strings.HasPrefix(name, bucket.MarkFolder) { // this read precedes each upload, which would never get to lose its answer
+	if strings.HasPrefix(name, objectstore.MarkFolder) { // this read precedes each upload, which would never get to lose its answer
 		return err
 	}
 	return m.answer(err)
 }
 
 // List returns the newest names first, because a store promises no order. A lost answer cuts the list short.
-func (c storeClient) List(ctx context.Context, folder string) iter.Seq2[bucket.Object, error] {
-	return func(yield func(bucket.Object, error) bool) {
+func (c storeClient) List(ctx context.Context, folder string) iter.Seq2[objectstore.Object, error] {
+	return func(yield func(objectstore.Object, error) bool) {
 		m, err := c.travel(ctx)
 		all := c.s.Objects(folder)
 		for i := len(all) - 1; i >= 0 && err == nil; i-- {
@@ -140,7 +140,7 @@ func (c storeClient) List(ctx context.Context, folder string) iter.Seq2[bucket.O
 			}
 		}
 		if err != nil {
-			yield(bucket.Object{}, err)
+			yield(objectstore.Object{}, err)
 		}
 	}
 }

@@ -21,7 +21,7 @@ type Snag struct {
 func (s *Snag) Caught() bool { return s.caught.Load() }
 
 // stopwatch times a goroutine's work. It is no part of that work, and its lock cannot be held for long.
-const stopwatch = "/vitals.(*Step)."
+const stopwatch = "/grayfailure.(*Step)."
 
 type setSnag struct {
 	*Snag

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
@@ -49,7 +49,7 @@ func (c *checker) holders(e seglog.Entry) set {
 	return c.world.where(func(r *replica) bool { return r.store.disk.holds(e) })
 }
 
-func (c *checker) turned(r *replica, before *seam.State, ticked bool) {
+func (c *checker) turned(r *replica, before *replicaio.State, ticked bool) {
 	if r.state.Reported != before.Reported {
 		c.reported(r)
 	}
@@ -65,7 +65,7 @@ func (c *checker) turned(r *replica, before *seam.State, ticked bool) {
 	}
 }
 
-func isElected(before, now *seam.State) bool {
+func isElected(before, now *replicaio.State) bool {
 	return now.Role == consensus.Leader && (before.Role != consensus.Leader || before.Term != now.Term)
 }
 
@@ -91,7 +91,7 @@ func (c *checker) reported(r *replica) {
 	}
 }
 
-func (c *checker) elected(r *replica, before *seam.State) {
+func (c *checker) elected(r *replica, before *replicaio.State) {
 	w, term := c.world, r.state.Term
 	// Whatever a vote is, its term is on the voter's disk. The first leader may be a matter of convention.
 	entered := setOf(r.id) | w.where(func(o *replica) bool { return o.store.disk.state.Term >= term })
@@ -108,7 +108,7 @@ func (c *checker) elected(r *replica, before *seam.State) {
 	}
 }
 
-func (c *checker) commits(r *replica, before *seam.State, index uint64) {
+func (c *checker) commits(r *replica, before *replicaio.State, index uint64) {
 	w := c.world
 	e, found := r.process.Entry(index)
 	if index <= c.commitIndex() {
@@ -162,7 +162,7 @@ func (c *checker) replaced(r *replica, from uint64) {
 func (c *checker) heard(id, from uint64) { c.replicas[id].silence[from] = 0 }
 
 // leads counts in the leader's own ticks, because a paused process cannot resign.
-func (c *checker) leads(r *replica, before *seam.State, ticked bool) {
+func (c *checker) leads(r *replica, before *replicaio.State, ticked bool) {
 	w, silence := c.world, &c.replicas[r.id].silence
 	if isElected(before, &r.state) || !slices.Equal(before.Voters, r.state.Voters) {
 		clear(silence[:])

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // cue is what a step waits for.
@@ -141,7 +141,7 @@ func (d *director) show(c cue, actor uint64) {
 }
 
 // turned derives the cues from a turn. known was the group's commit index before it.
-func (d *director) turned(r *replica, before *seam.State, known uint64) {
+func (d *director) turned(r *replica, before *replicaio.State, known uint64) {
 	now := &r.state
 	switch {
 	case now.Term > d.newestTerm:

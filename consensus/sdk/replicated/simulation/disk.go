@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
-// disk is what a replica has written. It implements seam.Log for one group.
+// disk is what a replica has written. It implements replicaio.Log for one group.
 type disk struct {
 	state   seglog.State
 	mark    seglog.Mark

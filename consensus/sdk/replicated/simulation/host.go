@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // proposalBytes is the size of a proposal, which is its number.
@@ -48,7 +48,7 @@ func (h *host) tick() {
 func (h *host) isDeposed(r *replica) bool { return r.isReady() && r.state.Reported.Term < h.ackedTerm }
 
 // turned aims at stale reads. While two replicas believe that they lead, the newer one writes and then the older reads.
-func (h *host) turned(r *replica, before *seam.State) {
+func (h *host) turned(r *replica, before *replicaio.State) {
 	w := h.world
 	if r.isReady() && before.Reported != r.state.Reported && w.where((*replica).isReady).len() > 1 {
 		h.propose(r)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 const group consensus.GroupID = 1
@@ -19,9 +19,9 @@ type replica struct {
 	store     store
 	transport transport
 
-	process seam.Replica // nil while it is down
-	life    uint32       // counts the crashes
-	state   seam.State   // after the last turn
+	process replicaio.Replica // nil while it is down
+	life    uint32            // counts the crashes
+	state   replicaio.State   // after the last turn
 
 	busyUntil time.Duration
 	wakeIsDue bool
@@ -46,7 +46,7 @@ func (r *replica) boot() {
 		batchBytes = n * (proposalBytes + entryOverhead)
 	}
 	r.transport, w.running = transport{owner: r}, r.id
-	process, err := w.subject.backend.StartStepped(seam.Machine{
+	process, err := w.subject.backend.StartStepped(replicaio.Machine{
 		ID: r.id, Group: group, ElectionTicks: w.settings.get(electionTicks), BatchBytes: batchBytes,
 		Options: w.subject.options, Rand: rand.New(&r.dice.source), Logger: w.logger(r.id),
 		Log: &r.store.disk, Store: &r.store, Link: &r.transport, SendSnapshot: r.transport.sendSnapshot,
@@ -56,7 +56,7 @@ func (r *replica) boot() {
 		return
 	}
 	r.process = process
-	r.state = seam.State{Term: r.store.disk.state.Term, Vote: r.store.disk.state.Vote, Last: r.store.disk.last(), Committed: r.store.disk.mark.Index}
+	r.state = replicaio.State{Term: r.store.disk.state.Term, Vote: r.store.disk.state.Vote, Last: r.store.disk.last(), Committed: r.store.disk.mark.Index}
 	w.trace.status(w.now, r)
 	r.after(r.dice.upTo(heartbeat), eventTick)
 	r.turn()

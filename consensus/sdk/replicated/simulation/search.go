@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 
 // subject is the backend under test.
 type subject struct {
-	backend      seam.Backend
+	backend      replicaio.Backend
 	capabilities []consensus.Capability
 	options      json.RawMessage
 	log          io.Writer // for the algorithm's logger; may be nil

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/options"
-	"github.com/quorate/quorate/consensus/sdk/replicated/internal/seam"
+	"github.com/quorate/quorate/consensus/sdk/replicated/internal/replicaio"
 )
 
 // Config says what to simulate.
@@ -77,7 +77,7 @@ func newSubject(cfg Config) (*subject, error) {
 	if cfg.New == nil {
 		return nil, errors.New("simulation.Config.New is not set")
 	}
-	backend, ok := cfg.New().(seam.Backend)
+	backend, ok := cfg.New().(replicaio.Backend)
 	if !ok {
 		return nil, errors.New("simulation.Config.New must return the result of replicated.New; test other backends with package consensustest")
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 )
 
-// store is a replica's writer. It implements seam.Store, and writes the queued tasks with one sync, as logstore does.
+// store is a replica's writer. It implements replicaio.Store, and writes the queued tasks with one sync, as logstore does.
 type store struct {
 	owner *replica
 	dice  dice

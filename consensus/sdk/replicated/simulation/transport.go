@@ -10,7 +10,7 @@ import (
 // maxSendsPerTurn stops an algorithm that sends in an endless loop.
 const maxSendsPerTurn = 10_000
 
-// transport is a process's end of the network. It implements seam.Link, and knows the peers that package peers would.
+// transport is a process's end of the network. It implements replicaio.Link, and knows the peers that package peers would.
 type transport struct {
 	owner            *replica
 	members, removed set

@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -74,7 +74,7 @@ func (d Due) records() int64 { return progress.State{Ranges: d.Ranges}.DeadLette
 type Writer struct {
 	cfg     Config
 	log     *slog.Logger
-	quiet   quiet.Limiter
+	quiet   logratelimit.Limiter
 	results *prometheus.CounterVec
 
 	reading, sending *semaphore.Weighted

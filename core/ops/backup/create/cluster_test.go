@@ -17,9 +17,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
+	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/protocol/record"
@@ -33,7 +33,7 @@ var ordersID = metadata.UUID{1}
 // fakeCluster is one broker and its backup. The topic "orders" has one partition, and the group "billing" is at offset 1.
 type fakeCluster struct {
 	t     *testing.T
-	store bucket.Memory
+	store objectstore.Memory
 	opts  Options
 
 	mu         sync.Mutex
@@ -129,14 +129,14 @@ func (c *fakeCluster) once(name string, f func()) {
 	}
 }
 
-func (c *fakeCluster) location() *location.Location {
-	at, err := location.Open(c.t.Context(), &c.store)
+func (c *fakeCluster) location() *repository.Location {
+	at, err := repository.Open(c.t.Context(), &c.store)
 	must.NoError(c.t, err)
 	return at
 }
 
 func (c *fakeCluster) run() (Result, error) {
-	return Run(c.t.Context(), &remote.Cluster{Conn: c, Patience: 20 * time.Second, LongPatience: time.Minute, Meter: &remote.Meter{}}, c.location(), c.opts)
+	return Run(c.t.Context(), &clusterclient.Cluster{Conn: c, Patience: 20 * time.Second, LongPatience: time.Minute, Meter: &clusterclient.Meter{}}, c.location(), c.opts)
 }
 
 func (c *fakeCluster) backUp() Result {
@@ -146,7 +146,7 @@ func (c *fakeCluster) backUp() Result {
 	return result
 }
 
-func (c *fakeCluster) newestPoint() *location.Point {
+func (c *fakeCluster) newestPoint() *repository.Point {
 	entries, err := c.location().Entries(c.t.Context())
 	must.NoError(c.t, err)
 	point, err := c.location().Load(c.t.Context(), entries[len(entries)-1])

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
@@ -30,7 +30,7 @@ var (
 // compaction is what a leader has said about its log.
 type compaction struct {
 	backups.Compaction
-	witness string // see location.History
+	witness string // see repository.History
 }
 
 // reach returns the offset from which compaction is not known to have changed the log.
@@ -77,7 +77,7 @@ func (r *run) discardBloated(ctx context.Context, partitions []*partition) (foun
 	sizes := r.cluster.Reader().Sizes(ctx, led)
 	for _, p := range candidates {
 		switch size := sizes[p.key]; {
-		case remote.IsFinal(size.Err):
+		case clusterclient.IsFinal(size.Err):
 			return false, size.Err
 		case size.Err != nil: // its leader has just changed; the next run looks again
 		case p.saved.Bytes > maxBloat*size.Offset+bloatSlack && p.saved.History.Begun.Before(r.began):

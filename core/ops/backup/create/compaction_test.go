@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -120,12 +120,12 @@ func TestChainStaysNearTheLiveSize(t *testing.T) {
 }
 
 func TestHolesStayFew(t *testing.T) {
-	var h location.History
+	var h repository.History
 	for _, hole := range [][2]int64{{1, 5}, {2, 5}, {4, 6}, {10, 12}, {20, 22}, {30, 32}} {
-		h.AddHole(location.Hole{First: hole[0], End: hole[1]})
+		h.AddHole(repository.Hole{First: hole[0], End: hole[1]})
 	}
 	before := h
-	h.AddHole(location.Hole{First: 40, End: 42})
+	h.AddHole(repository.Hole{First: 40, End: 42})
 	if got := fmt.Sprint(before.Holes, h.Holes); got != "[{1 6} {10 12} {20 22} {30 32}] [{1 12} {20 22} {30 32} {40 42}]" {
 		t.Errorf("got %s", got)
 	}

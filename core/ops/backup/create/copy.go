@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // partitionCopy copies one partition up to a goal.
@@ -41,7 +41,7 @@ func (c *partitionCopy) catchUp(ctx context.Context) error {
 		}
 		stale = true
 		switch {
-		case errors.Is(c.goal.err, remote.ErrNoTopic): // the cut decides whether it is gone
+		case errors.Is(c.goal.err, clusterclient.ErrNoTopic): // the cut decides whether it is gone
 			return nil
 		case c.goal.err != nil:
 			return c.goal.err
@@ -75,7 +75,7 @@ func (c *partitionCopy) awaitTransactions(ctx context.Context) error {
 	err := c.cluster.Retry(ctx, func(func()) error {
 		stable = c.cluster.Reader().Offsets(ctx, []source.Partition{c.goal.from}, source.Stable)[c.key]
 		if stable.Err == nil && stable.Offset < c.goal.end {
-			return remote.Slow(fmt.Errorf("a transaction is open at offset %d of %v; see 'quorate txn list'", stable.Offset, c.key))
+			return clusterclient.Slow(fmt.Errorf("a transaction is open at offset %d of %v; see 'quorate txn list'", stable.Offset, c.key))
 		}
 		return nil
 	})
@@ -125,13 +125,13 @@ func (c *partitionCopy) copyChunk(ctx context.Context) error {
 	if f.last != nil {
 		f.history.Last, f.history.Digest = copier.LastRecord(f.last, f.position)
 	}
-	c.draft.set(c.partition, location.Partition{Chain: chain, Bytes: c.saved.Bytes + chain.Head.DataBytes, History: f.history})
+	c.draft.set(c.partition, repository.Partition{Chain: chain, Bytes: c.saved.Bytes + chain.Head.DataBytes, History: f.history})
 	return f.err
 }
 
 // checkChunks checks that all chunks of the chain exist, and recomputes the partition's size from them.
 func (c *partitionCopy) checkChunks(ctx context.Context) error {
-	chunks, err := remote.Get(ctx, c.cluster, func(ctx context.Context) ([]tier.Entry, error) { return c.at.Present(ctx, c.saved.Chain) })
+	chunks, err := clusterclient.Get(ctx, c.cluster, func(ctx context.Context) ([]remotelog.Entry, error) { return c.at.Present(ctx, c.saved.Chain) })
 	if err != nil {
 		return c.discardIfUnusable(err)
 	}
@@ -150,12 +150,12 @@ func (c *partitionCopy) discardIfUnusable(err error) error {
 	switch missed := errors.Is(err, errMissedTombstone); {
 	case errors.Is(err, errNewWitness):
 		if c.newWitnesses++; c.newWitnesses > maxNewWitnesses {
-			return remote.Final(err)
+			return clusterclient.Final(err)
 		}
-	case !missed && !location.IsFault(err):
+	case !missed && !repository.IsFault(err):
 		return err
 	case c.recopied:
-		return remote.Final(err)
+		return clusterclient.Final(err)
 	case !missed:
 		c.draft.addFault(err)
 		fallthrough

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
@@ -39,7 +39,7 @@ type Options struct {
 
 // Result describes a new point.
 type Result struct {
-	location.Summary
+	repository.Summary
 	First    bool     `json:"first"` // the location had no point
 	Copied   int64    `json:"copied_bytes"`
 	Excluded []string `json:"excluded"`
@@ -50,9 +50,9 @@ type Result struct {
 
 // run is one backup.
 type run struct {
-	cluster      *remote.Cluster
-	at           *location.Location
-	lock         *location.Lock
+	cluster      *clusterclient.Cluster
+	at           *repository.Location
+	lock         *repository.Lock
 	opts         Options
 	draft        *draft
 	began        time.Time
@@ -60,13 +60,13 @@ type run struct {
 }
 
 // Run makes a point. If it fails, it leaves an incomplete one for the next run to continue.
-func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (result Result, err error) {
+func Run(ctx context.Context, cluster *clusterclient.Cluster, at *repository.Location, opts Options) (result Result, err error) {
 	state, err := cluster.FirstState(ctx)
 	if err != nil {
 		return result, err
 	}
 	draft := newDraft(state, opts) // before the wait for the lock, which would make the cluster's time look earlier
-	err = at.Locked(ctx, cluster.Meter.Waiting, func(ctx context.Context, lock *location.Lock) error {
+	err = at.Locked(ctx, cluster.Meter.Waiting, func(ctx context.Context, lock *repository.Lock) error {
 		if err := at.Claim(ctx, state.Image.ClusterID, state.Image.Founding); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, op
 	return result, err
 }
 
-func (r *run) makePoint(ctx context.Context, state remote.State) (Result, error) {
+func (r *run) makePoint(ctx context.Context, state clusterclient.State) (Result, error) {
 	if err := r.loadNewest(ctx); err != nil {
 		return Result{}, err
 	}
@@ -107,7 +107,7 @@ func (r *run) loadNewest(ctx context.Context) error {
 	entries, err := r.at.Entries(ctx)
 	for _, e := range slices.Backward(entries) {
 		p, err := r.at.Load(ctx, e)
-		if !location.IsFault(err) {
+		if !repository.IsFault(err) {
 			r.draft.base = p
 			return err
 		}
@@ -145,7 +145,7 @@ func (r *run) saveProgress(ctx context.Context) error {
 }
 
 // copyAll copies all partitions up to a cut, and returns that cut. It makes a new one if a partition cannot reach it.
-func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
+func (r *run) copyAll(ctx context.Context, state clusterclient.State) (*cut, error) {
 	partitions, err := r.draft.updateTopics(state)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, err := remote.Get(ctx, r.cluster, r.makeCut)
+		c, err := clusterclient.Get(ctx, r.cluster, r.makeCut)
 		if err != nil {
 			return nil, fmt.Errorf("find a consistent end for all partitions: %w", err)
 		}
@@ -169,7 +169,7 @@ func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
 			return nil, err
 		}
 		err = r.copyUpTo(ctx, c, partitions)
-		if err == nil || remote.IsFinal(err) || ctx.Err() != nil {
+		if err == nil || clusterclient.IsFinal(err) || ctx.Err() != nil {
 			return c, err
 		}
 		if attempt == maxCuts {
@@ -182,7 +182,7 @@ func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
 func (r *run) copyBulk(ctx context.Context, partitions []*partition) error {
 	for range maxPasses {
 		began := time.Now()
-		goals, err := remote.Get(ctx, r.cluster, func(ctx context.Context) (map[source.Key]goal, error) { return r.stableGoals(ctx, partitions) })
+		goals, err := clusterclient.Get(ctx, r.cluster, func(ctx context.Context) (map[source.Key]goal, error) { return r.stableGoals(ctx, partitions) })
 		if err != nil {
 			return err
 		}
@@ -214,16 +214,16 @@ func (r *run) eachPartition(ctx context.Context, partitions []*partition, goals 
 	var mu sync.Mutex
 	var failures []error
 	var transient error
-	err := location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
+	err := repository.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
 		err := step(&partitionCopy{run: r, partition: p, goal: goals[p.key]}, ctx)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if err = fmt.Errorf("copy %v: %w", p.key, err); !remote.IsFinal(err) {
+		if err = fmt.Errorf("copy %v: %w", p.key, err); !clusterclient.IsFinal(err) {
 			transient = err
-		} else if failures = append(failures, err); len(failures) == location.Workers {
+		} else if failures = append(failures, err); len(failures) == repository.Workers {
 			return err
 		}
 		return nil

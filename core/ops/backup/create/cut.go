@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
@@ -29,7 +29,7 @@ type goal struct {
 	from       source.Partition
 	start, end int64
 	asked      time.Time       // a time before end was read
-	open       map[int64]int64 // see location.Partition
+	open       map[int64]int64 // see repository.Partition
 	err        error           // why there is no goal
 }
 
@@ -48,7 +48,7 @@ func (r *run) stableGoals(ctx context.Context, partitions []*partition) (map[sou
 	goals := make(map[source.Key]goal, len(partitions))
 	var led []source.Partition
 	for _, p := range partitions {
-		if from, err := remote.Find(layout, p.id, p.key); err != nil {
+		if from, err := clusterclient.Find(layout, p.id, p.key); err != nil {
 			goals[p.key] = goal{err: err}
 		} else {
 			led = append(led, from)
@@ -64,8 +64,8 @@ func (r *run) stableGoals(ctx context.Context, partitions []*partition) (map[sou
 
 // cut is the consistent state that a point stores: each transaction is either open, or has ended in all its partitions.
 type cut struct {
-	cluster *remote.Cluster
-	state   remote.State
+	cluster *clusterclient.Cluster
+	state   clusterclient.State
 	began   time.Time
 	ended   time.Time // after the groups' offsets were read
 
@@ -114,7 +114,7 @@ func (r *run) countHoldTimeout(err error) error {
 		r.holdTimeouts++
 	}
 	if r.holdTimeouts >= maxCuts {
-		return remote.Final(fmt.Errorf("%d holds took too long; run the command closer to the cluster, or when that is less busy: %w", r.holdTimeouts, err))
+		return clusterclient.Final(fmt.Errorf("%d holds took too long; run the command closer to the cluster, or when that is less busy: %w", r.holdTimeouts, err))
 	}
 	return err
 }
@@ -259,7 +259,7 @@ func (c *cut) confirm(ctx context.Context, opts Options) error {
 		epochs[p.Key] = p
 	}
 	live := slices.DeleteFunc(slices.Collect(c.state.Image.Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
-	return location.Each(ctx, live, func(ctx context.Context, b *metadata.Broker) error {
+	return repository.Each(ctx, live, func(ctx context.Context, b *metadata.Broker) error {
 		layout, err := c.cluster.ReaderOf(b.ID).Layout(ctx, nil)
 		if err != nil && !mayLead(b.ID, c.state.Image) { // it cannot have become a leader, and may stay unreachable
 			return ctx.Err()
@@ -290,11 +290,11 @@ func mayLead(broker int32, img *metadata.Image) bool {
 
 // complete marks a point as complete, and adds the cut's metadata, open transactions and group offsets. The point's
 // partitions must end at the cut.
-func (c *cut) complete(point *location.Point, clock *clock.Cluster) {
+func (c *cut) complete(point *repository.Point, clock *clock.Cluster) {
 	point.Complete, point.Time, point.Metadata = true, clock.Date(c.began).UTC(), c.state.Snapshot
 	point.Ended, point.Static = clock.Date(c.ended).UTC(), c.state.Static
 	access := c.state.Access
-	point.Policy = &location.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: access.SuperUsers, AllowIfNoACL: access.AllowIfNoACL}
+	point.Policy = &repository.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: access.SuperUsers, AllowIfNoACL: access.AllowIfNoACL}
 	for _, t := range point.Topics {
 		for n := range t.Partitions {
 			t.Partitions[n].Open = c.goals[source.Key{Topic: t.Name, Number: int32(n)}].open
@@ -304,7 +304,7 @@ func (c *cut) complete(point *location.Point, clock *clock.Cluster) {
 	for _, g := range c.groups {
 		for _, commit := range g.Commits {
 			if _, copied := c.goals[commit.Key]; copied {
-				point.Offsets = append(point.Offsets, location.Offset{
+				point.Offsets = append(point.Offsets, repository.Offset{
 					Group: g.Name, Share: g.Share, Topic: commit.Topic, Partition: commit.Number, Offset: commit.Offset, Metadata: []byte(commit.Metadata),
 				})
 			}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -60,7 +60,7 @@ func TestHoleMayHideATombstone(t *testing.T) {
 }
 
 func TestDiscardIfUnusable(t *testing.T) {
-	fault := &location.Fault{Object: "chunk", Kind: location.ErrMissing}
+	fault := &repository.Fault{Object: "chunk", Kind: repository.ErrMissing}
 	for name, tt := range map[string]struct {
 		err                        error
 		recopied, discarded, final bool
@@ -74,7 +74,7 @@ func TestDiscardIfUnusable(t *testing.T) {
 		c := &partitionCopy{run: &run{draft: &draft{}}, partition: &partition{recopied: tt.recopied}}
 		c.saved.End = 5
 		err := c.discardIfUnusable(tt.err)
-		if err == nil || remote.IsFinal(err) != tt.final || (c.saved.End == 0) != tt.discarded || len(c.draft.faults) != tt.faults {
+		if err == nil || clusterclient.IsFinal(err) != tt.final || (c.saved.End == 0) != tt.discarded || len(c.draft.faults) != tt.faults {
 			t.Errorf("%s: got %v, the end %d, and the faults %q", name, err, c.saved.End, c.draft.faults)
 		}
 	}
@@ -90,8 +90,8 @@ func TestGapOfANewPartition(t *testing.T) {
 		"a restored topic":          {topic: "orders", complete: true, restored: true},
 		"a repartition topic":       {topic: "app-repartition", complete: true},
 	} {
-		topic := &location.Topic{Name: tt.topic, Partitions: make([]location.Partition, 1)}
-		d := &draft{base: &location.Point{Complete: tt.complete, Topics: []*location.Topic{topic}}}
+		topic := &repository.Topic{Name: tt.topic, Partitions: make([]repository.Partition, 1)}
+		d := &draft{base: &repository.Point{Complete: tt.complete, Topics: []*repository.Topic{topic}}}
 		p := d.newPartition(topic, ordersID, 1, tt.restored)
 		p.saved.Start = 5
 		d.topics = []*draftTopic{{Topic: *topic, partitions: []*partition{p}}}
@@ -128,11 +128,11 @@ func TestFetchSize(t *testing.T) {
 		want     int32
 	}{
 		"no throttle":     {0, false, fetchBytes},
-		"a throttle":      {location.Workers * 100_000, false, 100_000},
+		"a throttle":      {repository.Workers * 100_000, false, 100_000},
 		"a tiny throttle": {1, false, minFetchBytes},
 		"after the cut":   {1, true, fetchBytes},
 	} {
-		r := &run{cluster: &remote.Cluster{Meter: &remote.Meter{BytesPerSecond: tt.rate}}}
+		r := &run{cluster: &clusterclient.Cluster{Meter: &clusterclient.Meter{BytesPerSecond: tt.rate}}}
 		if got := (&fetcher{partitionCopy: &partitionCopy{run: r, afterCut: tt.afterCut}}).maxBytes(); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
@@ -142,7 +142,7 @@ func TestFetchSize(t *testing.T) {
 func TestReadOrder(t *testing.T) {
 	withCluster(t, "compacted topics first, and schemas last", func(t *testing.T, c *fakeCluster) {
 		c.set("cleanup.policy", "compact")
-		moment := &cut{state: remote.State{Image: c.img}}
+		moment := &cut{state: clusterclient.State{Image: c.img}}
 		for _, name := range []string{"_schemas", "plain", "orders"} {
 			moment.partitions = append(moment.partitions, source.Partition{Topic: name})
 		}
@@ -155,7 +155,7 @@ func TestReadOrder(t *testing.T) {
 func TestDescribe(t *testing.T) {
 	withCluster(t, "a topic that is moving", func(t *testing.T, c *fakeCluster) {
 		c.set("retention.ms", "5")
-		got := describe(remote.State{Image: c.img}, &metadata.Topic{Name: "orders", Partitions: []*metadata.Partition{{Replicas: []int32{1, 2, 3}, Removing: []int32{1}}}})
+		got := describe(clusterclient.State{Image: c.img}, &metadata.Topic{Name: "orders", Partitions: []*metadata.Partition{{Replicas: []int32{1, 2, 3}, Removing: []int32{1}}}})
 		if got.Replicas != 2 || got.Settings["retention.ms"] != "5" || got.Inherited["retention.ms"] != "" || got.Inherited["retention.bytes"] != "-1" {
 			t.Errorf("got %+v", got)
 		}
@@ -176,7 +176,7 @@ func TestPointHasNoProvisionalValues(t *testing.T) {
 func TestPointNotesClocksThatDisagree(t *testing.T) {
 	now := time.Now().UTC()
 	for lead, want := range map[time.Duration]time.Time{time.Second: {}, 365 * 24 * time.Hour: now} {
-		state := remote.State{Image: metadata.Empty(), Time: now.Add(lead), Reached: now}
+		state := clusterclient.State{Image: metadata.Empty(), Time: now.Add(lead), Reached: now}
 		if got := newDraft(state, Options{}).point().Reached; !got.Equal(want) {
 			t.Errorf("with a clock %v ahead, got %v, want %v", lead, got, want)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 )
@@ -28,10 +28,10 @@ const maxCompactedAge = 7 * 24 * time.Hour
 type draft struct {
 	cluster, founding string
 	opts              Options
-	clock             *clock.Cluster  // dates the point, because prune goes by the dates
-	reached           time.Time       // see location.Point
-	base              *location.Point // the newest earlier point, or nil
-	writers           []location.Writer
+	clock             *clock.Cluster    // dates the point, because prune goes by the dates
+	reached           time.Time         // see repository.Point
+	base              *repository.Point // the newest earlier point, or nil
+	writers           []repository.Writer
 	moved             bool // another cluster has written base
 	unsaved           atomic.Bool
 
@@ -41,8 +41,8 @@ type draft struct {
 }
 
 type draftTopic struct {
-	location.Topic // without partitions
-	partitions     []*partition
+	repository.Topic // without partitions
+	partitions       []*partition
 }
 
 // partition is the state of one partition's copy. One worker owns it at a time, and must change saved and secured through
@@ -57,8 +57,8 @@ type partition struct {
 	tombstoneLife time.Duration
 	tiered        bool
 
-	saved         location.Partition
-	secured       int64            // see location.Partition
+	saved         repository.Partition
+	secured       int64            // see repository.Partition
 	checkedLeader source.Partition // the leader whose log is known to continue the chain
 	leaderLog     compaction       // what that leader has said before the copy, if the topic is compacted
 	current       bool             // its chain has begun or caught up during this run
@@ -66,7 +66,7 @@ type partition struct {
 	newWitnesses  int              // how often its chain was discarded for errNewWitness
 }
 
-func newDraft(state remote.State, opts Options) *draft {
+func newDraft(state clusterclient.State, opts Options) *draft {
 	d := &draft{cluster: state.Image.ClusterID, founding: state.Image.Founding, opts: opts, clock: clock.New(nil)}
 	d.clock.Learn(clock.Span{Earliest: state.Time, Latest: state.Time})
 	if state.Time.Sub(state.Reached) > clock.Tolerance {
@@ -87,7 +87,7 @@ func (o Options) topics(img *metadata.Image) []*metadata.Topic {
 }
 
 // updateTopics makes the draft's topics match the cluster's, and returns their partitions. No worker may be running.
-func (d *draft) updateTopics(state remote.State) (all []*partition, _ error) {
+func (d *draft) updateTopics(state clusterclient.State) (all []*partition, _ error) {
 	if state.Image.ClusterID != d.cluster || state.Image.Founding != d.founding {
 		return nil, errors.New("another cluster now answers at this address; check --bootstrap")
 	}
@@ -119,9 +119,9 @@ func (d *draft) updateTopics(state remote.State) (all []*partition, _ error) {
 	return all, nil
 }
 
-func describe(state remote.State, t *metadata.Topic) location.Topic {
+func describe(state clusterclient.State, t *metadata.Topic) repository.Topic {
 	first := t.Partitions[0]
-	out := location.Topic{
+	out := repository.Topic{
 		Name: t.Name, ID: fmt.Sprintf("%x", t.ID[:]), Replicas: int16(len(first.Replicas) - len(first.Removing)),
 		Settings: state.Image.Config(metadata.ResourceOf(metadata.TopicResource, t.Name)), Inherited: map[string]string{},
 	}
@@ -135,10 +135,10 @@ func describe(state remote.State, t *metadata.Topic) location.Topic {
 }
 
 // newPartition returns the initial state of a partition. It continues the earlier point's chain where that is safe.
-func (d *draft) newPartition(t *location.Topic, id metadata.UUID, n int, restored bool) *partition {
+func (d *draft) newPartition(t *repository.Topic, id metadata.UUID, n int, restored bool) *partition {
 	p := &partition{key: source.Key{Topic: t.Name, Number: int32(n)}, id: id, tombstoneLife: math.MaxInt64}
 	p.saved.Folder = t.Folder(n)
-	earlier := cmp.Or(d.base, &location.Point{}).Topic(t.Name)
+	earlier := cmp.Or(d.base, &repository.Point{}).Topic(t.Name)
 	if earlier == nil || earlier.ID != t.ID || n >= len(earlier.Partitions) {
 		if d.base == nil || !d.base.Complete || restored { // do not report the offsets before its log start as a gap
 			p.secured = -1
@@ -168,17 +168,17 @@ func (p *partition) mayKeepDeletedKeys() bool {
 }
 
 // discarded returns a partition whose next copy begins a new chain.
-func discarded(p location.Partition) location.Partition {
-	return location.Partition{Folder: p.Folder}
+func discarded(p repository.Partition) repository.Partition {
+	return repository.Partition{Folder: p.Folder}
 }
 
-func (p *partition) noteSettings(t *location.Topic) {
+func (p *partition) noteSettings(t *repository.Topic) {
 	if life, compacted := t.TombstoneLife(); compacted {
 		p.compacted, p.tombstoneLife = true, min(p.tombstoneLife, life)
 	}
 }
 
-func (d *draft) set(p *partition, next location.Partition) {
+func (d *draft) set(p *partition, next repository.Partition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if next.Head != p.saved.Head {
@@ -206,10 +206,10 @@ func (d *draft) warn(format string, args ...any) {
 }
 
 // point returns the progress so far as an incomplete point.
-func (d *draft) point() *location.Point {
+func (d *draft) point() *repository.Point {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := &location.Point{Time: d.clock.Date(time.Now()).UTC(), Reached: d.reached, Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
+	out := &repository.Point{Time: d.clock.Date(time.Now()).UTC(), Reached: d.reached, Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
 	for _, each := range d.topics {
 		t := each.Topic
 		for _, p := range each.partitions {
@@ -218,7 +218,7 @@ func (d *draft) point() *location.Point {
 			t.Partitions = append(t.Partitions, saved)
 			// Gaps in repartition topics are normal: Streams deletes their records as soon as it has processed them.
 			if p.secured >= 0 && saved.Start > p.secured && !strings.HasSuffix(t.Name, "-repartition") {
-				out.Gaps = append(out.Gaps, location.Gap{Topic: t.Name, Partition: p.key.Number, First: p.secured, Last: saved.Start - 1})
+				out.Gaps = append(out.Gaps, repository.Gap{Topic: t.Name, Partition: p.key.Number, First: p.secured, Last: saved.Start - 1})
 			}
 		}
 		out.Topics = append(out.Topics, &t)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/record"
@@ -43,7 +43,7 @@ func (c *partitionCopy) fetch(ctx context.Context, offset int64, maxBytes int32)
 	case errors.Is(failed, kerr.OffsetOutOfRange):
 		failed = fmt.Errorf("offset %d was deleted before it was copied; raise the topic's retention, or leave it out with --exclude", offset)
 	case errors.Is(failed, kerr.InvalidRecord):
-		failed = remote.Final(fmt.Errorf("offset %d is damaged in the cluster; see 'quorate cluster health'", offset))
+		failed = clusterclient.Final(fmt.Errorf("offset %d is damaged in the cluster; see 'quorate cluster health'", offset))
 	}
 	return answer, cmp.Or(err, failed)
 }
@@ -52,7 +52,7 @@ func (c *partitionCopy) fetch(ctx context.Context, offset int64, maxBytes int32)
 type fetcher struct {
 	*partitionCopy
 	position int64
-	history  location.History
+	history  repository.History
 	last     record.Batch // the last data batch that was kept
 
 	began        time.Time
@@ -85,7 +85,7 @@ func (f *fetcher) isFull() bool {
 // maxBytes returns the size of the next fetch. Before the cut, a throttled copy uses small fetches to avoid bursts.
 func (f *fetcher) maxBytes() int32 {
 	if rate := f.cluster.Meter.BytesPerSecond; rate > 0 && !f.afterCut {
-		return int32(min(max(rate/location.Workers, minFetchBytes), fetchBytes))
+		return int32(min(max(rate/repository.Workers, minFetchBytes), fetchBytes))
 	}
 	return fetchBytes
 }
@@ -128,6 +128,6 @@ func (f *fetcher) passHole(describe func() (compaction, error), stable int64) er
 	if err := f.checkHole(log); err != nil {
 		return err
 	}
-	f.history.AddHole(location.Hole{First: f.position, End: stable})
+	f.history.AddHole(repository.Hole{First: f.position, End: stable})
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/record"
@@ -40,9 +40,9 @@ func (c *partitionCopy) align(ctx context.Context) error {
 	next.Start = keepFrom
 	c.checkedLeader = c.goal.from
 	if isNew {
-		next = location.Partition{
+		next = repository.Partition{
 			Folder: next.Folder, Start: start, End: start,
-			History: location.History{Birth: c.birth, Begun: time.Now(), CaughtUp: time.Now(), Witness: c.leaderLog.witness, Clean: c.leaderLog.reach(), Tracked: true},
+			History: repository.History{Birth: c.birth, Begun: time.Now(), CaughtUp: time.Now(), Witness: c.leaderLog.witness, Clean: c.leaderLog.reach(), Tracked: true},
 		}
 		c.current = true
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
@@ -43,7 +43,7 @@ func (r *run) checkWriter(ctx context.Context, img *metadata.Image) error {
 }
 
 // admit makes the cluster's brokers the draft's writers, if they may continue the newest point.
-func (r *run) admit(ctx context.Context, img *metadata.Image, newest *location.Point, earlier []tiering.Place) error {
+func (r *run) admit(ctx context.Context, img *metadata.Image, newest *repository.Point, earlier []tiering.Place) error {
 	live, unanswered := r.sightBrokers(ctx, img)
 	switch {
 	case len(live) == 0:
@@ -55,7 +55,7 @@ func (r *run) admit(ctx context.Context, img *metadata.Image, newest *location.P
 	case unanswered != nil: // that broker may vouch for the others
 		return unanswered
 	default:
-		return remote.Final(fmt.Errorf("another copy of this cluster wrote point %s, and a location has only one writer: the brokers' addresses, data directories or processes differ\n"+
+		return clusterclient.Final(fmt.Errorf("another copy of this cluster wrote point %s, and a location has only one writer: the brokers' addresses, data directories or processes differ\n"+
 			"give a copy a location of its own; if this is the real cluster, which has moved, pass --moved-after %[1]s once", newest.ID))
 	}
 	r.draft.writers = writersOf(live, earlier, img)
@@ -63,14 +63,14 @@ func (r *run) admit(ctx context.Context, img *metadata.Image, newest *location.P
 }
 
 // lastWriters returns the newest readable point that says who wrote it, or nil, and the places of its brokers.
-func (r *run) lastWriters(ctx context.Context) (*location.Point, []tiering.Place, error) {
+func (r *run) lastWriters(ctx context.Context) (*repository.Point, []tiering.Place, error) {
 	if base := r.draft.base; base != nil && len(base.Writers) > 0 {
 		return base, placesOf(base), nil
 	}
 	entries, err := r.at.Entries(ctx)
 	for _, e := range slices.Backward(entries) {
 		switch p, err := r.at.Load(ctx, e); {
-		case location.IsFault(err):
+		case repository.IsFault(err):
 		case err != nil:
 			return nil, nil, err
 		case len(placesOf(p)) > 0:
@@ -82,7 +82,7 @@ func (r *run) lastWriters(ctx context.Context) (*location.Point, []tiering.Place
 
 // placesOf returns the places of the brokers that wrote a point. A point of the first version with backups has only their
 // addresses, in its metadata.
-func placesOf(p *location.Point) (all []tiering.Place) {
+func placesOf(p *repository.Point) (all []tiering.Place) {
 	for _, w := range p.Writers {
 		all = append(all, tiering.Place(w))
 	}
@@ -134,16 +134,16 @@ func isOriginal(live []sighting, earlier []tiering.Place, at time.Time) bool {
 }
 
 // writersOf returns the places for a new point. A broker that is down keeps its earlier one, so that it can vouch later.
-func writersOf(live []sighting, earlier []tiering.Place, img *metadata.Image) (all []location.Writer) {
+func writersOf(live []sighting, earlier []tiering.Place, img *metadata.Image) (all []repository.Writer) {
 	for _, s := range live {
-		all = append(all, location.Writer(s.place))
+		all = append(all, repository.Writer(s.place))
 	}
 	for _, p := range earlier {
 		_, registered := img.Broker(p.Broker)
 		if registered && p.Directory != 0 && !slices.ContainsFunc(live, func(s sighting) bool { return s.place.Broker == p.Broker }) {
-			all = append(all, location.Writer(p))
+			all = append(all, repository.Writer(p))
 		}
 	}
-	slices.SortFunc(all, func(a, b location.Writer) int { return cmp.Compare(a.Broker, b.Broker) })
+	slices.SortFunc(all, func(a, b repository.Writer) int { return cmp.Compare(a.Broker, b.Broker) })
 	return all
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -19,14 +19,14 @@ func (c *fakeCluster) restart(epoch int64, host string) {
 }
 
 // amend saves a changed copy of the newest point.
-func (c *fakeCluster) amend(change func(*location.Point)) {
+func (c *fakeCluster) amend(change func(*repository.Point)) {
 	p, at := c.newestPoint(), c.location()
 	change(p)
-	must.NoError(c.t, at.Locked(c.t.Context(), nil, func(ctx context.Context, lock *location.Lock) error { return at.Save(ctx, lock, p) }))
+	must.NoError(c.t, at.Locked(c.t.Context(), nil, func(ctx context.Context, lock *repository.Lock) error { return at.Save(ctx, lock, p) }))
 }
 
 // asFirstVersion removes what the first version with backups did not write.
-func asFirstVersion(p *location.Point) {
+func asFirstVersion(p *repository.Point) {
 	p.Writers, p.Ended = nil, time.Time{}
 	h := &p.Topics[0].Partitions[0].History
 	h.Witness, h.Holes, h.Tracked = "", nil, false
@@ -35,7 +35,7 @@ func asFirstVersion(p *location.Point) {
 func TestOneWriter(t *testing.T) {
 	moveFiles := func(c *fakeCluster) { c.directory.ID, c.directory.Created = 8, time.Now() }
 	for name, tt := range map[string]struct {
-		point  func(*location.Point)
+		point  func(*repository.Point)
 		change func(*fakeCluster)
 		fail   string
 	}{
@@ -46,11 +46,11 @@ func TestOneWriter(t *testing.T) {
 		"a full copy":          {change: func(c *fakeCluster) { moveFiles(c); c.opts.Full = true }, fail: isCopy},
 		"a flag that is stale": {change: func(c *fakeCluster) { moveFiles(c); c.opts.MovedAfter = "00000000-20000101T000000Z" }, fail: isCopy},
 		"a damaged newest point": {
-			point:  func(*location.Point) {},
+			point:  func(*repository.Point) {},
 			change: func(c *fakeCluster) { moveFiles(c); c.damageLast("points/") }, fail: isCopy,
 		},
 		"an image has run in its place": {
-			point:  func(p *location.Point) { p.Writers[0].Epoch, p.Writers[0].Process = 6, 1 },
+			point:  func(p *repository.Point) { p.Writers[0].Epoch, p.Writers[0].Process = 6, 1 },
 			change: func(*fakeCluster) {}, fail: isCopy,
 		},
 		"a new broker": {change: func(c *fakeCluster) { c.apply(metadata.RegisterBrokerRecord{ID: 2, Epoch: 7}) }},
@@ -59,7 +59,7 @@ func TestOneWriter(t *testing.T) {
 		"an old point, another address": {point: asFirstVersion, change: func(c *fakeCluster) { c.restart(6, "b") }, fail: isCopy},
 		"an old point, younger files":   {point: asFirstVersion, change: moveFiles, fail: isCopy},
 		"an old incomplete point": {
-			point:  func(p *location.Point) { asFirstVersion(p); p.Complete, p.Metadata = false, nil },
+			point:  func(p *repository.Point) { asFirstVersion(p); p.Complete, p.Metadata = false, nil },
 			change: moveFiles, fail: isCopy,
 		},
 	} {
@@ -101,8 +101,8 @@ func TestABrokerThatIsDownKeepsItsPlace(t *testing.T) {
 	withCluster(t, "until it is unregistered", func(t *testing.T, c *fakeCluster) {
 		c.apply(metadata.RegisterBrokerRecord{ID: 2, Epoch: 2})
 		c.backUp()
-		c.amend(func(p *location.Point) {
-			p.Writers = append(p.Writers, location.Writer{Broker: 2, Directory: 9}, location.Writer{Broker: 3, Directory: 9})
+		c.amend(func(p *repository.Point) {
+			p.Writers = append(p.Writers, repository.Writer{Broker: 2, Directory: 9}, repository.Writer{Broker: 3, Directory: 9})
 		})
 		c.backUp()
 		if got := c.newestPoint().Writers; len(got) != 2 || got[1].Broker != 2 {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/test/must"
 )
@@ -76,7 +76,7 @@ func TestNobodyGainsAccess(t *testing.T) {
 			c.access = &backups.Access{SuperUsers: []string{"User:admin"}, AllowIfNoACL: tt.open, Principal: "User:" + cmp.Or(tt.login, "admin"), Host: "127.0.0.1"}
 			policy := acl.Policy{Enabled: true, SuperUsers: c.access.SuperUsers, AllowIfNoACL: tt.open}
 			point := c.newPoint("ab")
-			point.Metadata, point.Policy = snapshotOf(t, imageOf(t, aclsOf(t, tt.saved)...)), new(location.Policy(policy))
+			point.Metadata, point.Policy = snapshotOf(t, imageOf(t, aclsOf(t, tt.saved)...)), new(repository.Policy(policy))
 			if tt.here == same {
 				point.Cluster, tt.here = "here", tt.saved
 				point.Topics[0] = c.reclaim("here")
@@ -107,7 +107,7 @@ func TestNobodyGainsAccess(t *testing.T) {
 }
 
 // reclaim empties the location, gives it to a cluster, and returns a topic in it.
-func (c *fakeCluster) reclaim(cluster string) *location.Topic {
+func (c *fakeCluster) reclaim(cluster string) *repository.Topic {
 	for _, o := range c.store.Objects("") {
 		must.NoError(c.t, c.store.Delete(c.t.Context(), o.Name))
 	}
@@ -143,10 +143,10 @@ func TestEveryGainIsNamed(t *testing.T) {
 		}
 		saved, then := cluster("saved")
 		here, now := cluster("here")
-		topic := &Topic{Name: word("orders old").Draw(rt, "as"), From: "orders", saved: &location.Topic{}}
+		topic := &Topic{Name: word("orders old").Draw(rt, "as"), From: "orders", saved: &repository.Topic{}}
 		r := &run{
-			original: saved, point: &location.Point{Cluster: word("here there").Draw(rt, "cluster"), Policy: new(location.Policy(then))}, Topics: []*Topic{topic},
-			state: remote.State{Image: here, Cluster: backups.Cluster{EnforcesACLs: true, Access: backups.Access{SuperUsers: now.SuperUsers, AllowIfNoACL: now.AllowIfNoACL, Principal: "User:admin"}}},
+			original: saved, point: &repository.Point{Cluster: word("here there").Draw(rt, "cluster"), Policy: new(repository.Policy(then))}, Topics: []*Topic{topic},
+			state: clusterclient.State{Image: here, Cluster: backups.Cluster{EnforcesACLs: true, Access: backups.Access{SuperUsers: now.SuperUsers, AllowIfNoACL: now.AllowIfNoACL, Principal: "User:admin"}}},
 		}
 		must.NoError(t, r.anticipate(r.planAccess(nil)))
 		for _, user := range []string{"User:ann", "User:bob", "User:eve"} {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 )
 
 // reserveOf returns how far above its floor a restore leaves a disk. At the floor, a broker refuses every producer.
@@ -16,7 +16,7 @@ func reserveOf(floor int64) int64 { return min(floor/4, 16<<20) }
 // brake stops a restore before it fills a disk, which the plan cannot rule out: clients write too, and uploads may lag.
 // It is safe for concurrent use.
 type brake struct {
-	cluster *remote.Cluster
+	cluster *clusterclient.Cluster
 
 	mu      sync.Mutex
 	allowed map[int32]int64 // the bytes that each broker may get before it is asked again
@@ -30,14 +30,14 @@ func (b *brake) admit(ctx context.Context, brokers []int32, size int64) error {
 			continue
 		}
 		allowance := int64(maxAllowance) // a broker that does not answer gets no records either, until it has caught up
-		for _, report := range view.AskReports(ctx, []int32{id}, dialerOf(b.cluster)) {
+		for _, report := range adminclient.AskReports(ctx, []int32{id}, dialerOf(b.cluster)) {
 			s := report.Space
 			room := s.Free - s.Floor - reserveOf(s.Floor)
 			if !s.IsKnown() {
 				continue
 			}
 			if room < size {
-				return remote.Slow(fmt.Errorf("the disk of broker %d is full: the restore leaves its last %s to other topics; make room", id, humanize.Bytes(s.Free)))
+				return clusterclient.Slow(fmt.Errorf("the disk of broker %d is full: the restore leaves its last %s to other topics; make room", id, humanize.Bytes(s.Free)))
 			}
 			allowance = min(allowance, room/4) // records may be written twice, and the report may be a moment old
 		}

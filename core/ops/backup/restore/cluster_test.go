@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
+	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/protocol/record"
@@ -33,8 +33,8 @@ var ordersID = metadata.UUID{1}
 // fakeCluster is a backup, and a cluster that can restore one topic with one partition.
 type fakeCluster struct {
 	t     *testing.T
-	store bucket.Memory
-	at    *location.Location
+	store objectstore.Memory
+	at    *repository.Location
 	opts  Options
 
 	mu          sync.Mutex
@@ -60,7 +60,7 @@ func withCluster(t *testing.T, name string, f func(*testing.T, *fakeCluster)) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &fakeCluster{t: t, img: imageOf(t), hooks: map[string]func() int16{}}
 			var err error
-			c.at, err = location.Open(t.Context(), &c.store)
+			c.at, err = repository.Open(t.Context(), &c.store)
 			must.NoError(t, err, c.at.Claim(t.Context(), "", ""))
 			f(t, c)
 		})
@@ -107,9 +107,9 @@ func writtenAt(offset int64) time.Time {
 }
 
 // savedTopic stores a chunk with one batch for each word, and one record for each letter. Capitals belong to a transaction.
-func (c *fakeCluster) savedTopic(name string, id int, words string) *location.Topic {
-	topic := &location.Topic{Name: name, ID: fmt.Sprintf("%032x", id), Replicas: 1}
-	chain := location.Chain{Folder: topic.Folder(0)}
+func (c *fakeCluster) savedTopic(name string, id int, words string) *repository.Topic {
+	topic := &repository.Topic{Name: name, ID: fmt.Sprintf("%032x", id), Replicas: 1}
+	chain := repository.Chain{Folder: topic.Folder(0)}
 	for word := range strings.FieldsSeq(words) {
 		builder, end := record.NewBuilder(), chain.End
 		if word == strings.ToUpper(word) {
@@ -129,21 +129,21 @@ func (c *fakeCluster) savedTopic(name string, id int, words string) *location.To
 		})
 		must.NoError(c.t, err)
 	}
-	topic.Partitions = []location.Partition{{Chain: chain}}
+	topic.Partitions = []repository.Partition{{Chain: chain}}
 	return topic
 }
 
 // newPoint returns an unsaved point with the topic "orders".
-func (c *fakeCluster) newPoint(words string) *location.Point {
-	return &location.Point{Complete: true, Time: time.Now(), Topics: []*location.Topic{c.savedTopic("orders", 1, words)}, Metadata: snapshotOf(c.t, imageOf(c.t))}
+func (c *fakeCluster) newPoint(words string) *repository.Point {
+	return &repository.Point{Complete: true, Time: time.Now(), Topics: []*repository.Topic{c.savedTopic("orders", 1, words)}, Metadata: snapshotOf(c.t, imageOf(c.t))}
 }
 
-func (c *fakeCluster) save(p *location.Point) {
-	must.NoError(c.t, c.at.Locked(c.t.Context(), nil, func(ctx context.Context, lock *location.Lock) error { return c.at.Save(ctx, lock, p) }))
+func (c *fakeCluster) save(p *repository.Point) {
+	must.NoError(c.t, c.at.Locked(c.t.Context(), nil, func(ctx context.Context, lock *repository.Lock) error { return c.at.Save(ctx, lock, p) }))
 }
 
-func (c *fakeCluster) remote() *remote.Cluster {
-	return &remote.Cluster{Conn: c, Patience: time.Second, LongPatience: time.Second, Meter: &remote.Meter{}}
+func (c *fakeCluster) remote() *clusterclient.Cluster {
+	return &clusterclient.Cluster{Conn: c, Patience: time.Second, LongPatience: time.Second, Meter: &clusterclient.Meter{}}
 }
 
 func (c *fakeCluster) run() (Result, error) { return Run(c.t.Context(), c.remote(), c.at, c.opts) }

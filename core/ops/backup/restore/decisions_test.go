@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -56,7 +56,7 @@ func TestChoosePoint(t *testing.T) {
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			for i, word := range strings.Fields(tt.points) {
-				p := &location.Point{Complete: word != "incomplete", Time: hour(i + 1)}
+				p := &repository.Point{Complete: word != "incomplete", Time: hour(i + 1)}
 				switch word {
 				case "deleted":
 				case "empty":
@@ -70,7 +70,7 @@ func TestChoosePoint(t *testing.T) {
 					must.NoError(t, c.store.Put(t.Context(), "points/"+p.ID+".point", strings.NewReader(word)))
 				}
 			}
-			r := &run{at: c.at, opts: tt.opts, state: remote.State{Image: c.img}}
+			r := &run{at: c.at, opts: tt.opts, state: clusterclient.State{Image: c.img}}
 			got, err := r.choosePoint(t.Context())
 			wantError(t, err, tt.fail)
 			wantLine(t, r.Warnings, tt.warning)
@@ -90,7 +90,7 @@ func TestOrigin(t *testing.T) {
 		"whole": {time.Time{}, "P T whole", "--point P"},
 		"until": {time.UnixMilli(1500).In(time.FixedZone("", 3600)), "P T 1970-01-01T00:00:01.500Z", "--point P --until 1970-01-01T00:00:01.500Z"},
 	} {
-		if got := (Options{Until: tt.until}).origin("P", &location.Topic{ID: "T"}); got != tt.origin || flagsOf(got) != tt.flags {
+		if got := (Options{Until: tt.until}).origin("P", &repository.Topic{ID: "T"}); got != tt.origin || flagsOf(got) != tt.flags {
 			t.Errorf("%s: got %q and %q", name, got, flagsOf(got))
 		}
 	}
@@ -125,8 +125,8 @@ func TestFit(t *testing.T) {
 		"no object store":           {own: tiered, changes: []string{"not tiered"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			topic := &Topic{Name: "orders", saved: &location.Topic{Replicas: 1 + tt.followers, Settings: settingsOf(tt.own), Inherited: settingsOf(tt.inherited)}}
-			topic.fit(remote.State{Image: imageOf(t, tt.cluster...), Static: settingsOf(tt.static)}, settingsOf(tt.given))
+			topic := &Topic{Name: "orders", saved: &repository.Topic{Replicas: 1 + tt.followers, Settings: settingsOf(tt.own), Inherited: settingsOf(tt.inherited)}}
+			topic.fit(clusterclient.State{Image: imageOf(t, tt.cluster...), Static: settingsOf(tt.static)}, settingsOf(tt.given))
 			if topic.Replicas != 1+tt.wantFollowers || !maps.Equal(topic.Settings, settingsOf(tt.want)) || !slices.EqualFunc(topic.Changes, tt.changes, strings.Contains) {
 				t.Errorf("got %d replicas, %v and %q", topic.Replicas, topic.Settings, topic.Changes)
 			}
@@ -149,7 +149,7 @@ func TestCheckExpiry(t *testing.T) {
 		"accepted":        {settings: "retention.ms=1", accept: true},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
-			r := &run{state: remote.State{Image: c.img}, opts: Options{AcceptExpiry: tt.accept}}
+			r := &run{state: clusterclient.State{Image: c.img}, opts: Options{AcceptExpiry: tt.accept}}
 			parts := []*partition{{size: 50, oldest: writtenAt(9).UnixMilli()}, {size: 9, oldest: writtenAt(0).UnixMilli()}, {oldest: math.MaxInt64}}
 			r.Topics = []*Topic{{Name: "orders", Settings: settingsOf(tt.settings), parts: parts}}
 			wantError(t, r.checkExpiry(), tt.fail)
@@ -158,22 +158,22 @@ func TestCheckExpiry(t *testing.T) {
 }
 
 func TestOffsetsToCommit(t *testing.T) {
-	at := func(group string, offset int64) location.Offset {
-		return location.Offset{Group: group, Topic: "orders", Offset: offset}
+	at := func(group string, offset int64) repository.Offset {
+		return repository.Offset{Group: group, Topic: "orders", Offset: offset}
 	}
 	for name, tt := range map[string]struct {
-		saved []location.Offset // for a log from 10 to 20
-		want  string            // each entry's group, first offset and number of offsets
+		saved []repository.Offset // for a log from 10 to 20
+		want  string              // each entry's group, first offset and number of offsets
 	}{
-		"two groups":       {[]location.Offset{at("a", 11), at("b", 12)}, "[a:11x1 b:12x1]"},
-		"before the start": {[]location.Offset{at("a", 9)}, "[a:10x1]"},
-		"after the end":    {[]location.Offset{at("a", 21)}, "[a:20x1]"},
-		"another topic":    {[]location.Offset{{Group: "a", Topic: "other"}}, "[]"},
-		"a large group":    {slices.Repeat([]location.Offset{at("a", 11)}, offsetsPerCall+1), "[a:11x200 a:11x1]"},
+		"two groups":       {[]repository.Offset{at("a", 11), at("b", 12)}, "[a:11x1 b:12x1]"},
+		"before the start": {[]repository.Offset{at("a", 9)}, "[a:10x1]"},
+		"after the end":    {[]repository.Offset{at("a", 21)}, "[a:20x1]"},
+		"another topic":    {[]repository.Offset{{Group: "a", Topic: "other"}}, "[]"},
+		"a large group":    {slices.Repeat([]repository.Offset{at("a", 11)}, offsetsPerCall+1), "[a:11x200 a:11x1]"},
 	} {
 		topic := &Topic{Name: "orders", From: "orders", created: &metadata.Topic{}}
-		topic.parts = []*partition{{topic: topic, saved: location.Partition{Chain: location.Chain{Start: 10, End: 20}}, end: 20}}
-		r := &run{point: &location.Point{Offsets: tt.saved}, Topics: []*Topic{topic}}
+		topic.parts = []*partition{{topic: topic, saved: repository.Partition{Chain: repository.Chain{Start: 10, End: 20}}, end: 20}}
+		r := &run{point: &repository.Point{Offsets: tt.saved}, Topics: []*Topic{topic}}
 		var got []string
 		for _, g := range r.offsetsToCommit() {
 			got = append(got, fmt.Sprintf("%s:%dx%d", g.Name, g.Offsets[0].Offset, len(g.Offsets)))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -31,7 +31,7 @@ func TestAGroupArrivesWithItsSettings(t *testing.T) {
 	original, foreign := topicRecords("dlq.jobs", originalID), topicRecords("dlq.jobs", otherID)
 	restored := slices.Concat(foreign, records{
 		metadata.MirrorRecord{Source: metadata.RestoreSource},
-		metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(otherID, Options{}.origin("P", &location.Topic{ID: fmt.Sprintf("%x", originalID[:])}))},
+		metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(otherID, Options{}.origin("P", &repository.Topic{ID: fmt.Sprintf("%x", originalID[:])}))},
 	})
 	for name, tt := range map[string]struct {
 		opts                 Options
@@ -63,7 +63,7 @@ func TestAGroupArrivesWithItsSettings(t *testing.T) {
 				saved = append(saved, original...)
 			}
 			point.Metadata = snapshotOf(t, imageOf(t, saved...))
-			point.Offsets = []location.Offset{{Group: "workers", Share: true, Topic: "orders", Offset: 1}}
+			point.Offsets = []repository.Offset{{Group: "workers", Share: true, Topic: "orders", Offset: 1}}
 			c.save(point)
 			c.apply(tt.here...)
 			c.opts, c.idleGroup = tt.opts, tt.idle

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
@@ -19,12 +19,12 @@ import (
 const offsetsPerCall = 200
 
 // savedOffsets yields the offsets to restore, with their partitions.
-func (r *run) savedOffsets(yield func(location.Offset, *partition) bool) {
+func (r *run) savedOffsets(yield func(repository.Offset, *partition) bool) {
 	r.offsetsIn(r.point)(yield)
 }
 
 // offsetsIn yields a point's offsets in the partitions to restore. A topic under another name gets none.
-func (r *run) offsetsIn(point *location.Point) iter.Seq2[location.Offset, *partition] {
+func (r *run) offsetsIn(point *repository.Point) iter.Seq2[repository.Offset, *partition] {
 	partitions := map[string][]*partition{}
 	for _, t := range r.unfinished() {
 		if t.Name == t.From && point == r.point {
@@ -33,7 +33,7 @@ func (r *run) offsetsIn(point *location.Point) iter.Seq2[location.Offset, *parti
 			partitions[t.Name] = t.parts[:len(t.in(point))]
 		}
 	}
-	return func(yield func(location.Offset, *partition) bool) {
+	return func(yield func(repository.Offset, *partition) bool) {
 		for _, o := range point.Offsets {
 			if parts := partitions[o.Topic]; int(o.Partition) < len(parts) && !r.opts.SkipGroups.Match(o.Group) && !yield(o, parts[o.Partition]) {
 				return
@@ -59,7 +59,7 @@ func (r *run) planGroups(ctx context.Context) (occupied map[string]bool, _ error
 	if len(asked) == 0 {
 		return nil, nil
 	}
-	groups, err := remote.Get(ctx, r.cluster, func(ctx context.Context) ([]*source.Group, error) {
+	groups, err := clusterclient.Get(ctx, r.cluster, func(ctx context.Context) ([]*source.Group, error) {
 		return r.cluster.Reader().Groups(ctx, func(name string) bool { return asked[name] }, false)
 	})
 	var active []string
@@ -92,7 +92,7 @@ func (r *run) offsetsToCommit() (groups []backups.Group) {
 func (r *run) commitOffsets(ctx context.Context) error {
 	var moved []string
 	for some := range slices.Chunk(r.offsetsToCommit(), perCall) {
-		names, err := remote.Call(ctx, r.cluster, backups.Commit, some)
+		names, err := clusterclient.Call(ctx, r.cluster, backups.Commit, some)
 		if err != nil {
 			return fmt.Errorf("restore the groups' offsets: %w", err)
 		}

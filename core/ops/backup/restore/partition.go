@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -18,7 +18,7 @@ import (
 type partition struct {
 	topic  *Topic
 	number int32
-	saved  location.Partition
+	saved  repository.Partition
 
 	end    int64 // saved.End, or an earlier offset with Options.Until
 	size   int64 // of the chunks before end
@@ -29,7 +29,7 @@ type partition struct {
 func (p *partition) key() source.Key { return source.Key{Topic: p.topic.Name, Number: p.number} }
 
 // measure checks that the chunks exist, and sets end, size, local and oldest.
-func (p *partition) measure(ctx context.Context, at *location.Location, until time.Time, config metadata.TopicConfig) error {
+func (p *partition) measure(ctx context.Context, at *repository.Location, until time.Time, config metadata.TopicConfig) error {
 	chunks, err := at.Readable(ctx, p.saved.Chain)
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (p *partition) measure(ctx context.Context, at *location.Location, until ti
 	if _, p.oldest, err = p.firstSince(ctx, at, chunks, 0); err != nil {
 		return err
 	}
-	chunks = slices.DeleteFunc(chunks, func(e tier.Entry) bool { return e.Base >= p.end })
+	chunks = slices.DeleteFunc(chunks, func(e remotelog.Entry) bool { return e.Base >= p.end })
 	for _, e := range chunks {
 		p.size += e.Bytes
 	}
@@ -53,7 +53,7 @@ func (p *partition) measure(ctx context.Context, at *location.Location, until ti
 
 // localBytes returns how much of the chunks stays on a disk. Of a tiered topic, that is what local retention keeps, and the
 // active segment.
-func localBytes(chunks []tier.Entry, config metadata.TopicConfig) int64 {
+func localBytes(chunks []remotelog.Entry, config metadata.TopicConfig) int64 {
 	limits := config.Tiering()
 	var all, recent int64
 	for _, e := range chunks {
@@ -74,7 +74,7 @@ func localBytes(chunks []tier.Entry, config metadata.TopicConfig) int64 {
 var errFound = errors.New("found")
 
 // firstSince returns the first record whose timestamp is at least since, or else p.end and math.MaxInt64.
-func (p *partition) firstSince(ctx context.Context, at *location.Location, chunks []tier.Entry, since int64) (offset, timestamp int64, _ error) {
+func (p *partition) firstSince(ctx context.Context, at *repository.Location, chunks []remotelog.Entry, since int64) (offset, timestamp int64, _ error) {
 	search := func(batches []record.Batch, _ []byte) error {
 		for _, b := range batches {
 			if b.IsControl() || p.saved.Omits(b) || b.MaxTimestamp() < since {

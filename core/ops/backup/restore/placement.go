@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 )
 
 // takingReplicas returns the brokers that are not cordoned, in the order of their ids.
@@ -30,7 +30,7 @@ func takingReplicas(img *metadata.Image) (live, down []*metadata.Broker) {
 
 // placer assigns partitions to brokers that have room for them.
 type placer struct {
-	state      remote.State
+	state      clusterclient.State
 	live, down []*metadata.Broker
 	// tight fills the emptiest disks first. Otherwise the brokers get equal numbers of replicas, as far as they have room.
 	tight bool
@@ -41,7 +41,7 @@ type placer struct {
 }
 
 // place returns the brokers of each partition, the leader first.
-func place(state remote.State, room map[int32]int64, partitions []*partition) (placed map[*partition][]int32, err error) {
+func place(state clusterclient.State, room map[int32]int64, partitions []*partition) (placed map[*partition][]int32, err error) {
 	slices.SortStableFunc(partitions, func(a, b *partition) int { return cmp.Compare(b.need(), a.need()) })
 	for _, tight := range []bool{false, true} {
 		p := &placer{state: state, tight: tight, room: maps.Clone(room), replicas: map[int32]int{}, leads: map[int32]int{}, sets: map[int16][][]int32{}}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/test/must"
@@ -166,7 +166,7 @@ func TestRoomOfEachBroker(t *testing.T) {
 			for n, size := range tt.sizes {
 				topic.parts = append(topic.parts, &partition{topic: topic, number: int32(n), end: size, local: size * mib})
 			}
-			r := &run{cluster: c.remote(), state: remote.State{Image: c.img}, Topics: []*Topic{topic}}
+			r := &run{cluster: c.remote(), state: clusterclient.State{Image: c.img}, Topics: []*Topic{topic}}
 			err := r.checkRoom(t.Context())
 			if wantError(t, err, tt.fail); err == nil && fmt.Sprint(topic.Assignment) != tt.want {
 				t.Errorf("assigned %v, want %s", topic.Assignment, tt.want)
@@ -204,8 +204,8 @@ func TestLocalBytes(t *testing.T) {
 		tiered + "local.retention.ms=7200000":                           12e6,
 		tiered + "local.retention.bytes=0 remote.log.copy.disable=true": 30e6,
 	} {
-		chunks := []tier.Entry{{Bytes: 20e6, MaxTime: time.Now().Add(-3 * time.Hour).UnixMilli()}, {Bytes: 10e6, MaxTime: time.Now().UnixMilli()}}
-		if got := localBytes(chunks, remote.State{Image: imageOf(t)}.Config("orders").With(settingsOf(settings))); got != want {
+		chunks := []remotelog.Entry{{Bytes: 20e6, MaxTime: time.Now().Add(-3 * time.Hour).UnixMilli()}, {Bytes: 10e6, MaxTime: time.Now().UnixMilli()}}
+		if got := localBytes(chunks, clusterclient.State{Image: imageOf(t)}.Config("orders").With(settingsOf(settings))); got != want {
 			t.Errorf("%s: got %d, want %d", settings, got, want)
 		}
 	}
@@ -262,7 +262,7 @@ func TestARestoredTopicContinuesItsOriginal(t *testing.T) {
 				p, id := c.newPoint(""), metadata.UUID{15: byte(i + 2)}
 				p.Topics[0] = c.savedTopic("orders", i+2, "ab")
 				p.Metadata = snapshotOf(t, imageOf(t, metadata.MirrorRecord{Source: metadata.RestoreSource},
-					metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(id, Options{}.origin("P", &location.Topic{ID: fmt.Sprintf("%032x", source)}))}))
+					metadata.MirrorMarkRecord{MirrorMark: metadata.RestoredMark(id, Options{}.origin("P", &repository.Topic{ID: fmt.Sprintf("%032x", source)}))}))
 				c.save(p)
 			}
 			result, err := c.run()

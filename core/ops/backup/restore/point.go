@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
 // lookBack limits how many earlier points a restore reads.
@@ -23,7 +23,7 @@ const newestPoint = "newest"
 
 // origin identifies the records that a topic is restored from, so that a repeated restore recognizes its own topics.
 // The cluster stores it, so its format must not change.
-func (o Options) origin(point string, t *location.Topic) string {
+func (o Options) origin(point string, t *repository.Topic) string {
 	until := "whole"
 	if !o.Until.IsZero() {
 		until = o.Until.UTC().Format("2006-01-02T15:04:05.000Z")
@@ -42,7 +42,7 @@ func flagsOf(origin string) string {
 
 // interruptedPoint returns the id of the point whose restore should be continued, even if newer points exist, or "".
 // An earlier run must have created all wanted topics from that point, and left at least one unfinished.
-func (r *run) interruptedPoint(ctx context.Context, entries []location.Entry) (id string, _ error) {
+func (r *run) interruptedPoint(ctx context.Context, entries []repository.Entry) (id string, _ error) {
 	img, unfinished := r.state.Image, map[string]bool{}
 	for t := range img.MirrorTopics(metadata.RestoreSource) {
 		origin, _ := img.RestoreOrigin(t.ID)
@@ -69,11 +69,11 @@ func (r *run) interruptedPoint(ctx context.Context, entries []location.Entry) (i
 
 // choosePoint returns the point to restore. All topics come from one point, so that they agree on transactions. If that
 // point is damaged, choosePoint fails instead of choosing another.
-func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
+func (r *run) choosePoint(ctx context.Context) (*repository.Point, error) {
 	entries, err := r.at.Entries(ctx)
-	entries = slices.DeleteFunc(entries, func(e location.Entry) bool { return !e.Complete })
+	entries = slices.DeleteFunc(entries, func(e repository.Entry) bool { return !e.Complete })
 	if len(entries) == 0 {
-		return nil, cmp.Or(err, location.ErrNoPoint)
+		return nil, cmp.Or(err, repository.ErrNoPoint)
 	}
 	id := r.opts.Point
 	if id == "" || id == newestPoint {
@@ -82,14 +82,14 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 		}
 	}
 	if id != "" {
-		entries = slices.DeleteFunc(entries, func(e location.Entry) bool { return e.ID != id })
+		entries = slices.DeleteFunc(entries, func(e repository.Entry) bool { return e.ID != id })
 		if len(entries) == 0 {
 			return nil, fmt.Errorf("there is no complete point %q; 'quorate backup list' shows the ids", id)
 		}
 	}
-	var chosen *location.Point
+	var chosen *repository.Point
 	if until := r.opts.Until; !until.IsZero() && r.opts.Point != newestPoint {
-		later := slices.DeleteFunc(slices.Clone(entries), func(e location.Entry) bool { return e.Before(until) })
+		later := slices.DeleteFunc(slices.Clone(entries), func(e repository.Entry) bool { return e.Before(until) })
 		chosen, err = r.firstFitting(ctx, slices.All(later), until)
 	}
 	if chosen == nil && err == nil {
@@ -110,10 +110,10 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 }
 
 // firstFitting returns the first point that has all named topics and is not older than notBefore, or nil.
-func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.Entry], notBefore time.Time) (*location.Point, error) {
+func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, repository.Entry], notBefore time.Time) (*repository.Point, error) {
 	for _, e := range entries {
 		p, err := r.at.Load(ctx, e)
-		if location.IsFault(err) {
+		if repository.IsFault(err) {
 			return nil, fmt.Errorf("%w; choose another with --point", err)
 		}
 		if err != nil {
@@ -128,14 +128,14 @@ func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.
 
 // checkEarlierPoints fails if an earlier point has much more of a topic, because the chosen point may have been made after
 // the accident. It only warns of the losses that Options.tolerates.
-func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, chosen *location.Point) error {
-	earlier := entries[:slices.IndexFunc(entries, func(e location.Entry) bool { return e.ID == chosen.ID })]
+func (r *run) checkEarlierPoints(ctx context.Context, entries []repository.Entry, chosen *repository.Point) error {
+	earlier := entries[:slices.IndexFunc(entries, func(e repository.Entry) bool { return e.ID == chosen.ID })]
 	warned, seen, sources := map[string]bool{}, map[string]bool{}, ancestry{}
 	sources.note(chosen)
 	var refusals []error
 	for _, e := range slices.Backward(earlier[max(0, len(earlier)-lookBack):]) {
 		p, err := r.at.Load(ctx, e)
-		if location.IsFault(err) { // this restore does not need it
+		if repository.IsFault(err) { // this restore does not need it
 			continue
 		}
 		if err != nil {
@@ -169,7 +169,7 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 
 // tolerates reports whether a topic may be restored although an earlier point has more of it. chosen and continued are
 // as for describeLoss.
-func (o Options) tolerates(chosen *location.Topic, continued bool) bool {
+func (o Options) tolerates(chosen *repository.Topic, continued bool) bool {
 	if o.all() { // in any cluster, retention shrinks some topics, and others are deleted on purpose
 		return chosen == nil || continued || !o.Until.IsZero()
 	}
@@ -179,7 +179,7 @@ func (o Options) tolerates(chosen *location.Topic, continued bool) bool {
 
 // describeLoss describes what an earlier point has of a topic that the chosen point lacks. It returns "" if the difference
 // looks normal. chosen is nil if the chosen point lacks the topic. continued is set if it has that topic, or a restore of it.
-func describeLoss(earlier, chosen *location.Topic, continued bool) string {
+func describeLoss(earlier, chosen *repository.Topic, continued bool) string {
 	had, _ := earlier.Size()
 	if had == 0 || strings.HasSuffix(earlier.Name, "-repartition") {
 		return ""
@@ -200,12 +200,12 @@ func describeLoss(earlier, chosen *location.Topic, continued bool) string {
 // oldest id so far, and the id of the topic from which that one was restored.
 type ancestry map[string]struct{ id, source string }
 
-func (a ancestry) continues(t *location.Topic) bool {
+func (a ancestry) continues(t *repository.Topic) bool {
 	return a[t.Name].id == t.ID || a[t.Name].source == t.ID
 }
 
 // note takes the points from the newest to the oldest.
-func (a ancestry) note(p *location.Point) {
+func (a ancestry) note(p *repository.Point) {
 	sources := sync.OnceValue(func() map[string]string { return restoredFrom(p) })
 	first := len(a) == 0
 	for _, t := range p.Topics {
@@ -217,7 +217,7 @@ func (a ancestry) note(p *location.Point) {
 }
 
 // restoredFrom returns the ids of the originals of a point's restored topics, by their own ids.
-func restoredFrom(p *location.Point) map[string]string {
+func restoredFrom(p *repository.Point) map[string]string {
 	img, err := p.Image()
 	if err != nil { // without it, there is one more warning
 		return nil
@@ -240,7 +240,7 @@ func originsIn(img *metadata.Image) map[string]string {
 func (r *run) adviseIntactPoint(ctx context.Context) error {
 	const limit = 10
 	entries, err := r.at.Entries(ctx)
-	entries = slices.DeleteFunc(entries, func(e location.Entry) bool { return !e.Complete || r.Point != "" && e.ID >= r.Point })
+	entries = slices.DeleteFunc(entries, func(e repository.Entry) bool { return !e.Complete || r.Point != "" && e.ID >= r.Point })
 	for _, e := range slices.Backward(entries[max(0, len(entries)-limit):]) {
 		p, err := r.at.Load(ctx, e)
 		if err == nil && slices.ContainsFunc(r.opts.Topics, func(name string) bool { return p.Topic(name) == nil }) {
@@ -252,19 +252,19 @@ func (r *run) adviseIntactPoint(ctx context.Context) error {
 		if err == nil {
 			return fmt.Errorf("the earlier point %s has all its chunks; to restore that, pass --point %[1]s", e.ID)
 		}
-		if !location.IsFault(err) {
+		if !repository.IsFault(err) {
 			return err
 		}
 	}
 	return cmp.Or(err, errors.New("'quorate backup list' shows which points have all their chunks"))
 }
 
-func (r *run) checkChunks(ctx context.Context, p *location.Point) error {
-	var partitions []location.Partition
+func (r *run) checkChunks(ctx context.Context, p *repository.Point) error {
+	var partitions []repository.Partition
 	for _, t := range r.opts.topicsOf(p) {
 		partitions = append(partitions, t.saved.Partitions...)
 	}
-	return location.Each(ctx, partitions, func(ctx context.Context, each location.Partition) error {
+	return repository.Each(ctx, partitions, func(ctx context.Context, each repository.Partition) error {
 		_, err := r.at.Readable(ctx, each.Chain)
 		return err
 	})

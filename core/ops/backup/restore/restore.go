@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
@@ -69,12 +69,12 @@ const perCall = 100
 
 // run is one restore.
 type run struct {
-	cluster *remote.Cluster
-	at      *location.Location
+	cluster *clusterclient.Cluster
+	at      *repository.Location
 	opts    Options
 	// state is the cluster's. While planning, it includes the rules that precede the topics, and present does not.
-	state, present remote.State
-	point          *location.Point
+	state, present clusterclient.State
+	point          *repository.Point
 	original       *metadata.Image // the point's
 	ownPoint       bool            // the point is an earlier state of this cluster
 	Result
@@ -82,13 +82,13 @@ type run struct {
 
 // Run restores topics from a backup. Before it changes anything, it checks the names, the settings, the permissions, the disk
 // space and the groups against the cluster as it will be, and that all chunks exist.
-func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (Result, error) {
+func Run(ctx context.Context, cluster *clusterclient.Cluster, at *repository.Location, opts Options) (Result, error) {
 	r := &run{cluster: cluster, at: at, opts: opts, DryRun: opts.DryRun}
 	rules, err := r.plan(ctx)
 	if opts.Planned != nil {
 		opts.Planned(r.Result)
 	}
-	if location.IsFault(err) {
+	if repository.IsFault(err) {
 		err = errors.Join(err, r.adviseIntactPoint(ctx))
 	}
 	if err != nil {
@@ -99,7 +99,7 @@ func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, op
 	}
 	if err := r.carryOut(ctx, rules); err != nil {
 		remedy := "repeat the command to continue, or delete them"
-		if location.IsFault(err) {
+		if repository.IsFault(err) {
 			remedy = "repair the backup and repeat the command, or delete those topics and restore a --point that 'quorate backup verify' finds intact"
 		}
 		return r.Result, fmt.Errorf("%w\nunfinished topics stay read-only; %s", err, remedy)
@@ -112,7 +112,7 @@ func (r *run) warn(format string, args ...any) {
 }
 
 func (r *run) refresh(ctx context.Context) (err error) {
-	r.state, err = remote.Get(ctx, r.cluster, r.cluster.State)
+	r.state, err = clusterclient.Get(ctx, r.cluster, r.cluster.State)
 	return err
 }
 
@@ -221,7 +221,7 @@ func (r *run) add(ctx context.Context, rules []rule, dryRun bool) error {
 			}
 			change.Add = append(change.Add, encoded)
 		}
-		refused, err := remote.Call(ctx, r.cluster, backups.Apply, change)
+		refused, err := clusterclient.Call(ctx, r.cluster, backups.Apply, change)
 		if err != nil {
 			return err
 		}
@@ -233,7 +233,7 @@ func (r *run) add(ctx context.Context, rules []rule, dryRun bool) error {
 // begin creates read-only topics. With dryRun, the controller only validates them.
 func (r *run) begin(ctx context.Context, topics []backups.Topic, dryRun bool) error {
 	for some := range slices.Chunk(topics, perCall) {
-		if _, err := remote.Call(ctx, r.cluster, backups.Apply, backups.Change{Begin: some, DryRun: dryRun}); err != nil {
+		if _, err := clusterclient.Call(ctx, r.cluster, backups.Apply, backups.Change{Begin: some, DryRun: dryRun}); err != nil {
 			return err
 		}
 	}
@@ -281,7 +281,7 @@ func (r *run) finish(ctx context.Context) error {
 				return err
 			}
 			for some := range slices.Chunk(complete, perCall) {
-				if _, err := remote.Ask(ctx, r.cluster, backups.Apply, backups.Change{Finish: some}); err != nil {
+				if _, err := clusterclient.Ask(ctx, r.cluster, backups.Apply, backups.Change{Finish: some}); err != nil {
 					return err
 				}
 				advanced()
@@ -314,7 +314,7 @@ func (r *run) checkEnds(ctx context.Context) (complete []backups.Complete, _ err
 			case recorded == nil || led[n].LeaderEpoch < recorded.LeaderEpoch:
 				return nil, fmt.Errorf("the leader of %v is changing", led[n].Key)
 			case end.Offset < p.end:
-				return nil, remote.Final(fmt.Errorf("%v has lost the restored records from offset %d on", led[n].Key, end.Offset))
+				return nil, clusterclient.Final(fmt.Errorf("%v has lost the restored records from offset %d on", led[n].Key, end.Offset))
 			}
 			c.LeaderEpochs = append(c.LeaderEpochs, led[n].LeaderEpoch)
 		}

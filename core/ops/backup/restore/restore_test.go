@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
@@ -94,7 +94,7 @@ func TestRefusalsAndFailures(t *testing.T) {
 	} {
 		withCluster(t, tt.name, func(t *testing.T, c *fakeCluster) {
 			point := c.newPoint("ab cd")
-			point.Offsets = []location.Offset{{Group: "billing", Topic: "orders", Offset: 1}}
+			point.Offsets = []repository.Offset{{Group: "billing", Topic: "orders", Offset: 1}}
 			c.save(point)
 			c.opts.Topics = []string{"orders"}
 			tt.prepare(c)

@@ -8,18 +8,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/core/view"
 )
 
 // unlimited is the room of a broker that reports none.
 const unlimited = math.MaxInt64 / 2
 
-func dialerOf(c *remote.Cluster) func(id int) kmsg.Requestor {
+func dialerOf(c *clusterclient.Cluster) func(id int) kmsg.Requestor {
 	return func(id int) kmsg.Requestor { return c.Broker(int32(id)) }
 }
 
@@ -76,7 +76,7 @@ func (r *run) askRoom(ctx context.Context) (map[int32]int64, error) {
 			live = append(live, b.ID)
 		}
 	}
-	for _, report := range view.AskReports(ctx, live, dialerOf(r.cluster)) {
+	for _, report := range adminclient.AskReports(ctx, live, dialerOf(r.cluster)) {
 		s := report.Space
 		if !s.IsKnown() {
 			continue
@@ -135,7 +135,7 @@ func (r *run) heldBytes(ctx context.Context) (map[source.Key]source.Offset, erro
 	if len(begun) == 0 {
 		return nil, nil
 	}
-	return remote.Get(ctx, r.cluster, func(ctx context.Context) (map[source.Key]source.Offset, error) {
+	return clusterclient.Get(ctx, r.cluster, func(ctx context.Context) (map[source.Key]source.Offset, error) {
 		led, err := r.cluster.LocateAll(ctx, source.AnyBroker, begun)
 		if err != nil {
 			return nil, err

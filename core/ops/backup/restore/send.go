@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
@@ -25,7 +25,7 @@ func (r *run) sendAll(ctx context.Context) error {
 	}
 	r.cluster.Meter.Expect(left)
 	disks := &brake{cluster: r.cluster, allowed: map[int32]int64{}}
-	return location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
+	return repository.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
 		s := &sender{cluster: r.cluster, at: r.at, disks: disks, partition: p, leader: p.topic.created.Partitions[p.number].Leader, counted: p.saved.Start}
 		return r.cluster.Retry(ctx, func(advanced func()) error {
 			s.advanced = advanced
@@ -41,8 +41,8 @@ func (r *run) sendAll(ctx context.Context) error {
 // sender appends one partition's batches.
 type sender struct {
 	*partition
-	cluster  *remote.Cluster
-	at       *location.Location
+	cluster  *clusterclient.Cluster
+	at       *repository.Location
 	disks    *brake
 	advanced func()
 
@@ -100,11 +100,11 @@ func (s *sender) settle(ctx context.Context) (err error) {
 func (s *sender) append(ctx context.Context, batches []record.Batch, buffer []byte, upTo int64) error {
 	batches, err := s.trim(batches)
 	if err != nil {
-		return remote.Final(err)
+		return clusterclient.Final(err)
 	}
 	data, end, err := copier.Continue(s.position, upTo, batches, buffer)
 	if err != nil {
-		return remote.Final(err)
+		return clusterclient.Final(err)
 	}
 	if len(data) > 0 {
 		if err := s.disks.admit(ctx, s.topic.created.Partitions[s.number].Replicas, int64(len(data))); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
 
@@ -29,7 +29,7 @@ func (r *run) originalDefaults(replicas int16) map[string]string {
 
 // fit chooses the topic's replication factor and settings for a cluster, and describes how they differ from the original's.
 // The given settings override all others, unless the topic is finished.
-func (t *Topic) fit(state remote.State, given map[string]string) {
+func (t *Topic) fit(state clusterclient.State, given map[string]string) {
 	reasons := t.adapt(state)
 	if ours, exists := state.Image.Topic(t.Name); exists {
 		t.Replicas = int16(len(ours.Partitions[0].Replicas))
@@ -47,7 +47,7 @@ func (t *Topic) fit(state remote.State, given map[string]string) {
 }
 
 // adapt chooses a new topic's replication factor and settings. It returns why settings differ from the original's.
-func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
+func (t *Topic) adapt(state clusterclient.State) (reasons map[string]string) {
 	t.Settings, reasons = map[string]string{}, map[string]string{}
 	maps.Copy(t.Settings, t.saved.Settings)
 	drop := func(name, reason string) {
@@ -80,7 +80,7 @@ func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
 }
 
 // describe sets Changes and Undo, for the settings that matter.
-func (t *Topic) describe(state remote.State, reasons map[string]string, matters func(name string) bool) {
+func (t *Topic) describe(state clusterclient.State, reasons map[string]string, matters func(name string) bool) {
 	t.Changes, t.Undo = nil, ""
 	if t.Replicas < t.saved.Replicas && !t.Finished {
 		t.Changes = append(t.Changes, fmt.Sprintf("%s instead of %d, for lack of brokers", humanize.Plural(t.Replicas, "replica"), t.saved.Replicas))
@@ -127,7 +127,7 @@ func (t *Topic) describe(state remote.State, reasons map[string]string, matters 
 }
 
 // withDefaults returns the topic for a dry run, in which the controller lacks the defaults that the restore will add.
-func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
+func (t *Topic) withDefaults(present, planned clusterclient.State) backups.Topic {
 	out := t.Topic
 	out.Settings = maps.Clone(t.Settings)
 	now, then := present.Config(t.Name).With(t.Settings).WithReplicas(int(t.Replicas)), planned.Config(t.Name).With(t.Settings).WithReplicas(int(t.Replicas))
@@ -143,7 +143,7 @@ func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
 
 // checkLifetime fails if a cluster-wide setting would make the offsets, producers or transactional ids that the cluster has
 // expire sooner.
-func checkLifetime(state remote.State, c metadata.ConfigRecord) error {
+func checkLifetime(state clusterclient.State, c metadata.ConfigRecord) error {
 	s := settings.OfCluster(c.Name)
 	if s == nil {
 		return nil

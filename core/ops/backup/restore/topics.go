@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/backup/location"
-	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/ops/backup/clusterclient"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/protocol/adminapi/backups"
 )
@@ -31,7 +31,7 @@ type Topic struct {
 	// Undo is the command that gives the topic the original's values again, where its own settings differ.
 	Undo string `json:"undo,omitempty"`
 
-	saved    *location.Topic
+	saved    *repository.Topic
 	defaults map[string]string // the original cluster's
 	parts    []*partition
 	created  *metadata.Topic
@@ -54,7 +54,7 @@ func (t *Topic) wasRestored(img *metadata.Image) bool {
 }
 
 // topicsOf returns the topics to restore from a point.
-func (o Options) topicsOf(p *location.Point) (all []*Topic) {
+func (o Options) topicsOf(p *repository.Point) (all []*Topic) {
 	for _, saved := range p.Topics {
 		if o.wants(saved.Name) {
 			named := backups.Topic{Name: cmp.Or(o.As, saved.Name), Origin: o.origin(p.ID, saved), Partitions: int32(len(saved.Partitions))}
@@ -88,7 +88,7 @@ func (r *run) measure(ctx context.Context) error {
 	for _, t := range r.Topics {
 		partitions = append(partitions, t.parts...)
 	}
-	err := location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
+	err := repository.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
 		config := r.state.Config(p.topic.Name).With(p.topic.Settings)
 		return r.cluster.Retry(ctx, func(func()) error { return p.measure(ctx, r.at, r.opts.Until, config) })
 	})
@@ -131,7 +131,7 @@ func (r *run) checkName(ctx context.Context, t *Topic, resuming bool) error {
 		starts := r.cluster.Reader().Offsets(ctx, led, source.Start)
 		for _, p := range t.parts {
 			if starts[p.key()].Offset > p.saved.Start { // it was restored, but has lost records again
-				return remote.Final(taken)
+				return clusterclient.Final(taken)
 			}
 		}
 		return cmp.Or(err, source.AnyError(starts))

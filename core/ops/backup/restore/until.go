@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/ops/backup/repository"
 )
 
 // planUntil makes the point's offsets fit the records that Options.Until leaves. It fails if these records are no state that existed.
@@ -29,14 +29,14 @@ func (r *run) planUntil(ctx context.Context) error {
 
 // lastPointBefore returns the newest point that is not after Options.Until and of which the restore keeps all records, or nil.
 // A group's offset in that point lies before any record whose result the restore leaves out.
-func (r *run) lastPointBefore(ctx context.Context) (*location.Point, error) {
+func (r *run) lastPointBefore(ctx context.Context) (*repository.Point, error) {
 	entries, err := r.at.Entries(ctx)
-	entries = slices.DeleteFunc(entries, func(e location.Entry) bool {
+	entries = slices.DeleteFunc(entries, func(e repository.Entry) bool {
 		return !e.Complete || e.ID > r.Point || !e.Before(r.opts.Until.Add(time.Second))
 	})
 	for _, e := range slices.Backward(entries[max(0, len(entries)-lookBack):]) {
 		switch p, err := r.at.Load(ctx, e); {
-		case location.IsFault(err):
+		case repository.IsFault(err):
 		case err != nil:
 			return nil, err
 		case !cmp.Or(p.Ended, p.Time).After(r.opts.Until) && !slices.ContainsFunc(r.Topics, func(t *Topic) bool { return t.isCutBefore(p) }):
@@ -47,7 +47,7 @@ func (r *run) lastPointBefore(ctx context.Context) (*location.Point, error) {
 }
 
 // in returns the topic's partitions in another point.
-func (t *Topic) in(p *location.Point) []location.Partition {
+func (t *Topic) in(p *repository.Point) []repository.Partition {
 	if theirs := p.Topic(t.From); theirs != nil && theirs.ID == t.saved.ID {
 		return theirs.Partitions[:min(len(theirs.Partitions), len(t.parts))]
 	}
@@ -55,7 +55,7 @@ func (t *Topic) in(p *location.Point) []location.Partition {
 }
 
 // isCutBefore reports whether the restore leaves out records that a point has. Their timestamps can lie after the point's time.
-func (t *Topic) isCutBefore(p *location.Point) bool {
+func (t *Topic) isCutBefore(p *repository.Point) bool {
 	for n, theirs := range t.in(p) {
 		if ours := t.parts[n]; ours.end < min(theirs.End, ours.saved.End) {
 			return true
@@ -81,12 +81,12 @@ func (r *run) checkHoles() error {
 
 // rewindOffsets replaces the point's offsets with those of an earlier point, which may be nil. Where that has none, a group
 // starts at the beginning.
-func (r *run) rewindOffsets(earlier *location.Point) error {
+func (r *run) rewindOffsets(earlier *repository.Point) error {
 	type key struct {
 		group string
 		of    *partition
 	}
-	rewound, later := map[key]location.Offset{}, map[key]int64{}
+	rewound, later := map[key]repository.Offset{}, map[key]int64{}
 	for o, p := range r.savedOffsets {
 		later[key{o.Group, p}] = o.Offset
 		o.Offset, o.Metadata = 0, nil
@@ -110,7 +110,7 @@ func (r *run) rewindOffsets(earlier *location.Point) error {
 	for _, o := range rewound {
 		r.point.Offsets = append(r.point.Offsets, o)
 	}
-	slices.SortFunc(r.point.Offsets, func(a, b location.Offset) int {
+	slices.SortFunc(r.point.Offsets, func(a, b repository.Offset) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	switch {

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 //go:embed templates static
@@ -50,12 +50,12 @@ func invalid(format string, args ...any) error {
 	return frame.Errorf(http.StatusUnprocessableEntity, format, args...)
 }
 
-// described is like failure.Of, and passes on nil.
+// described is like clienterror.Of, and passes on nil.
 func described(what string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return failure.Of(what, err)
+	return clienterror.Of(what, err)
 }
 
 // below returns the page of a form.
@@ -101,10 +101,10 @@ type user struct {
 func listUsers(ctx context.Context, r *frame.Request) error {
 	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		return failure.Of("list the users", err)
+		return clienterror.Of("list the users", err)
 	}
 	users := make([]user, len(resp.Results))
 	for i, u := range resp.Results {
@@ -140,7 +140,7 @@ func askACLs(ctx context.Context, r *frame.Request) (*kmsg.DescribeACLsResponse,
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	return resp, err
 }
@@ -151,7 +151,7 @@ func listACLs(ctx context.Context, r *frame.Request) error {
 		return render(r, "no-authorizer", nil)
 	}
 	if err != nil {
-		return failure.Of("list the ACLs", err)
+		return clienterror.Of("list the ACLs", err)
 	}
 	return renderList(r, "acls", rules(resp.Resources), superUsers(ctx, r), acl.Alter, frame.Link{Text: "New rule", URL: "access/acls/new"}, frame.TableSpec[rule]{
 		Noun: "rule", Sort: "principal", Only: func(x rule) string { return x.Principal },
@@ -219,10 +219,10 @@ func (l limit) Shown() string {
 func askQuotas(ctx context.Context, r *frame.Request) ([]limit, error) {
 	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		return nil, failure.Of("list the quotas", err)
+		return nil, clienterror.Of("list the quotas", err)
 	}
 	var limits []limit
 	for _, e := range resp.Entries {

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // aclForm adds the ACLs of one rule.
@@ -98,7 +98,7 @@ func addACLs(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	if _, err := askACLs(ctx, r); errors.Is(err, kerr.SecurityDisabled) {
-		return failure.Of("add a rule", err)
+		return clienterror.Of("add a rule", err)
 	}
 	f := aclForm{r.HTTP.PostForm}
 	// The form has no facts: a rule replaces nothing, and may name a user or a topic that does not exist yet.
@@ -126,11 +126,11 @@ func addACLs(ctx context.Context, r *frame.Request) error {
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
 		for _, result := range resp.Results {
-			err = cmp.Or(err, failure.ExplainCode(result.ErrorCode, result.ErrorMessage))
+			err = cmp.Or(err, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage))
 		}
 	}
 	if err != nil {
-		return r.Render(below("add-acl", "New rule", f, failure.Of("add the rule", err)))
+		return r.Render(below("add-acl", "New rule", f, clienterror.Of("add the rule", err)))
 	}
 	return r.Done("access/acls", fmt.Sprintf("Added: %s.%s", strings.Join(inWords(bindings), "; "), remarkOn(ctx, r, bindings[0].Principal)))
 }
@@ -177,7 +177,7 @@ func removeACLs(ctx context.Context, r *frame.Request) error {
 	}
 	resp, err := askACLs(ctx, r)
 	if err != nil {
-		return failure.Of("look up the rule", err)
+		return clienterror.Of("look up the rule", err)
 	}
 	present := bindingsOf(resp)
 	bindings = slices.DeleteFunc(bindings, func(b acl.Binding) bool { return !slices.Contains(present, b) })
@@ -195,7 +195,7 @@ func removeACLs(ctx context.Context, r *frame.Request) error {
 	matched, err := deleteACLs(ctx, r, bindings)
 	switch {
 	case err != nil:
-		return failure.Of("remove the rule", err)
+		return clienterror.Of("remove the rule", err)
 	case matched == 0:
 		return noSuchRule()
 	}
@@ -213,7 +213,7 @@ func deleteACLs(ctx context.Context, r *frame.Request, bindings []acl.Binding) (
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
 		for _, result := range resp.Results {
-			err, matched = cmp.Or(err, failure.ExplainCode(result.ErrorCode, result.ErrorMessage)), matched+len(result.MatchingACLs)
+			err, matched = cmp.Or(err, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage)), matched+len(result.MatchingACLs)
 		}
 	}
 	return matched, err

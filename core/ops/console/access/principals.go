@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // superUsers returns the principals in this node's super.users, if the person may read its settings.
@@ -72,10 +72,10 @@ func grantsOf(ctx context.Context, broker kmsg.Requestor, user string) ([]acl.Bi
 	req.Operation, req.PermissionType, req.Principal = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAllow, new(acl.UserPrefix+user)
 	resp, err := req.RequestWith(ctx, broker)
 	if err == nil && resp.ErrorCode != kerr.SecurityDisabled.Code {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		return nil, failure.Of("list the ACLs of "+user, err)
+		return nil, clienterror.Of("list the ACLs of "+user, err)
 	}
 	return bindingsOf(resp), nil
 }

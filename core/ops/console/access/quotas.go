@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // quotaForm sets one quota. Its fields user and client are names, and user-is and client-is say whether they count.
@@ -95,7 +95,7 @@ func alterQuota(ctx context.Context, r *frame.Request, e quota.Entity, op kmsg.A
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
 		for _, result := range resp.Entries {
-			err = cmp.Or(err, failure.ExplainCode(result.ErrorCode, result.ErrorMessage))
+			err = cmp.Or(err, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage))
 		}
 	}
 	return described("change the quota", err)

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // credentialsOf returns a user's credentials, of which an unknown user has none.
@@ -23,13 +23,13 @@ func credentialsOf(ctx context.Context, r *frame.Request, name string) ([]kmsg.D
 	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: name}}
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+		err = clienterror.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil || len(resp.Results) == 0 || resp.Results[0].ErrorCode == kerr.ResourceNotFound.Code {
 		return nil, described("look up user "+name, err)
 	}
 	found := resp.Results[0]
-	return found.CredentialInfos, described("look up user "+name, failure.ExplainCode(found.ErrorCode, found.ErrorMessage))
+	return found.CredentialInfos, described("look up user "+name, clienterror.ExplainCode(found.ErrorCode, found.ErrorMessage))
 }
 
 func alterCredentials(ctx context.Context, r *frame.Request, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
@@ -38,7 +38,7 @@ func alterCredentials(ctx context.Context, r *frame.Request, req *kmsg.AlterUser
 		return err
 	}
 	for _, result := range resp.Results {
-		err = cmp.Or(err, failure.ExplainCode(result.ErrorCode, result.ErrorMessage))
+		err = cmp.Or(err, clienterror.ExplainCode(result.ErrorCode, result.ErrorMessage))
 	}
 	return err
 }
@@ -204,7 +204,7 @@ func deleteUser(ctx context.Context, r *frame.Request) error {
 		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: credential.Mechanism})
 	}
 	if err := alterCredentials(ctx, r, req); err != nil {
-		return failure.Of("delete user "+name, err)
+		return clienterror.Of("delete user "+name, err)
 	}
 	notice := fmt.Sprintf("Deleted user %s.", name)
 	if r.Opted() && len(grants) > 0 {

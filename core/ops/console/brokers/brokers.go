@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/health"
 )
 
 //go:embed templates
@@ -33,19 +33,19 @@ func Section() frame.Section {
 }
 
 // lookUp returns the broker that the address names.
-func lookUp(ctx context.Context, r *frame.Request) (b view.Broker, controls bool, err error) {
-	all, controller, err := view.RegisteredBrokers(ctx, r.Local())
+func lookUp(ctx context.Context, r *frame.Request) (b adminclient.Broker, controls bool, err error) {
+	all, controller, err := adminclient.RegisteredBrokers(ctx, r.Local())
 	if err != nil {
 		return b, false, err
 	}
-	at := slices.IndexFunc(all, func(b view.Broker) bool { return strconv.Itoa(int(b.ID)) == r.Name("broker") })
+	at := slices.IndexFunc(all, func(b adminclient.Broker) bool { return strconv.Itoa(int(b.ID)) == r.Name("broker") })
 	if at < 0 {
 		return b, false, frame.Errorf(http.StatusNotFound, "the cluster has no broker %q", r.Name("broker"))
 	}
 	return all[at], all[at].ID == controller, nil
 }
 
-func page(b view.Broker, template string, data any) frame.Page {
+func page(b adminclient.Broker, template string, data any) frame.Page {
 	return frame.Page{
 		Template: template, Data: data, Title: fmt.Sprint("Broker ", b.ID), Crumbs: []frame.Link{{Text: "Overview", URL: "./"}},
 		Tabs: []frame.Link{
@@ -67,12 +67,12 @@ type replica struct {
 }
 
 type brokerPage struct {
-	view.Broker
+	adminclient.Broker
 	State             frame.BrokerState
 	Controller, Whole bool // Whole is set if the person may describe the cluster
 	Partial           bool // there may be topics that the person may not describe
 	OutOfSync         int
-	Disk              view.Disk // zero if it is not known
+	Disk              adminclient.Disk // zero if it is not known
 	Table             frame.Table[replica]
 }
 
@@ -81,22 +81,22 @@ func describe(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return err
 	}
-	layout, err := view.AskLayout(ctx, r.Local())
+	layout, err := adminclient.AskLayout(ctx, r.Local())
 	if err != nil {
 		return err
 	}
 	data := brokerPage{Controller: controls, Whole: r.May(acl.Describe, acl.TheCluster)}
 	_, data.Partial = layout.Hidden()
-	var storage view.Storage
+	var storage adminclient.Storage
 	var report health.Report
 	parts := []frame.Part{r.Health(&report)}
-	one := []view.Broker{b}
+	one := []adminclient.Broker{b}
 	if r.May(acl.DescribeConfigs, acl.TheCluster) {
-		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return view.ReadCordons(ctx, r.Local(), one) }})
+		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return adminclient.ReadCordons(ctx, r.Local(), one) }})
 	}
 	if data.Whole && !b.Fenced {
 		parts = append(parts, frame.Part{What: "Sizes", Ask: func(ctx context.Context) (err error) {
-			storage, err = view.AskStorage(ctx, r.Kafka, []int32{b.ID}, nil)
+			storage, err = adminclient.AskStorage(ctx, r.Kafka, []int32{b.ID}, nil)
 			return err
 		}})
 	}
@@ -134,7 +134,7 @@ func (x replica) Role() string {
 }
 
 // count returns the broker's replicas, and adds them to the page's figures.
-func (p *brokerPage) count(topics []kmsg.MetadataResponseTopic, storage view.Storage) (held []replica) {
+func (p *brokerPage) count(topics []kmsg.MetadataResponseTopic, storage adminclient.Storage) (held []replica) {
 	for _, t := range topics {
 		for _, partition := range t.Partitions {
 			if !slices.Contains(partition.Replicas, p.ID) {
@@ -145,7 +145,7 @@ func (p *brokerPage) count(topics []kmsg.MetadataResponseTopic, storage view.Sto
 				Leads: partition.Leader == p.ID, IsInSync: slices.Contains(partition.ISR, p.ID),
 			}
 			x.Unconfirmed = p.State.Silent && x.IsInSync && x.Leader >= 0
-			if size, ok := storage.Sizes[view.PartitionID{Topic: x.Topic, Partition: x.Partition}]; ok {
+			if size, ok := storage.Sizes[adminclient.PartitionID{Topic: x.Topic, Partition: x.Partition}]; ok {
 				x.Size = size
 			}
 			held, p.Replicas = append(held, x), p.Replicas+1

@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/health"
 )
 
 // setting is a setting with the value that one broker uses.
@@ -37,7 +37,7 @@ func sourceOf(c kmsg.ConfigSource) string {
 	return "default"
 }
 
-func stateOf(ctx context.Context, r *frame.Request, b view.Broker) frame.BrokerState {
+func stateOf(ctx context.Context, r *frame.Request, b adminclient.Broker) frame.BrokerState {
 	var report health.Report
 	r.Gather(ctx, r.Health(&report))
 	return r.StateOf(b, report)
@@ -57,12 +57,12 @@ func listSettings(ctx context.Context, r *frame.Request) error {
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: name}}
 	resp, err := req.RequestWith(ctx, r.Kafka.Broker(int(b.ID)))
 	if err == nil {
-		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+		err = clienterror.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	} else if state := stateOf(ctx, r, b); state.Silent {
 		return r.Render(page(b, "down", state))
 	}
 	if err != nil {
-		return failure.Of("describe the settings of broker "+name, err)
+		return clienterror.Of("describe the settings of broker "+name, err)
 	}
 	var set, defaults []setting
 	for _, c := range slices.SortedFunc(slices.Values(resp.Resources[0].Configs), frame.By(func(c kmsg.DescribeConfigsResponseResourceConfig) string { return c.Name })) {

@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/core/view/switching"
+	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
 // healthy returns three voters, of which node 2 leads term 4 and node 3 is five entries behind.
 func healthy() (all nodes) {
 	members := []admin.Member{{Replica: 1, Broker: 1, Role: "voter"}, {Replica: 2, Broker: 2, Role: "voter"}, {Replica: 3, Broker: 3, Role: "voter"}}
 	for id := int32(1); id <= 3; id++ {
-		all = append(all, delegate.Reply[Node]{Broker: id, Value: Node{Log: admin.ConsensusStatus{
+		all = append(all, impersonation.Reply[Node]{Broker: id, Value: Node{Log: admin.ConsensusStatus{
 			Node: id, Name: "etcd-raft", Config: admin.Configuration{Members: members},
 			Replica: admin.ReplicaStatus{Role: "follower", Term: 4, CommitIndex: 100, AppliedIndex: 100},
 		}}})
@@ -88,7 +88,7 @@ func TestDescribeSwitch(t *testing.T) {
 	if got := describeSwitch(all); got != nil {
 		t.Errorf("while all is quiet: got %+v", got)
 	}
-	all[1].Value.Log.Switch = switching.Status{From: "a", To: "b", Step: "copy", WaitingFor: []int32{3}}
+	all[1].Value.Log.Switch = backendswitch.Status{From: "a", To: "b", Step: "copy", WaitingFor: []int32{3}}
 	if got := describeSwitch(all); got.Waiting != "node 3" || !got.Steps[1].Done || got.Steps[2].Done || !got.Steps[2].Current {
 		t.Errorf("got %+v", got)
 	}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // pluginRow is a plugin process.
@@ -52,7 +52,7 @@ func pluginBadge(p admin.PluginStatus) badge {
 	case p.KeepsFailing:
 		return badge{"keeps failing", "bad"}
 	case p.StoreProblem != "":
-		return badge{causes.StoreState(p.StoreProblemKind), "bad"}
+		return badge{diagnosis.StoreState(p.StoreProblemKind), "bad"}
 	case p.State == "running":
 		return badge{p.State, "ok"}
 	case p.State == "starting" || p.State == "slow":
@@ -74,23 +74,23 @@ type eventRow struct {
 	Text, Detail string
 }
 
-func describeEvents(events []history.Event) (rows []eventRow) {
+func describeEvents(events []timeseries.Event) (rows []eventRow) {
 	ofLoglets := 0
 	for _, e := range events {
 		row := eventRow{Time: e.Time, Kind: badge{Text: "election"}, Detail: fmt.Sprintf("%s, term %d", e.Backend, e.Term)}
 		switch e.Kind {
-		case history.Election:
+		case timeseries.Election:
 			row.Text = fmt.Sprintf("Node %d leads the metadata log", e.Broker)
-		case history.LogletElection:
+		case timeseries.LogletElection:
 			ofLoglets++
 			if ofLoglets > shownLogletElections {
 				continue
 			}
 			row.Text = fmt.Sprintf("Node %d leads loglet %d", e.Broker, e.Loglet)
-		case history.Switch:
+		case timeseries.Switch:
 			row.Kind, row.Detail = badge{"switch", "info"}, fmt.Sprintf("generation %d", e.Generation)
 			row.Text = fmt.Sprintf("The metadata log moved from %s to %s", e.Detail, e.Backend)
-		case history.Restart:
+		case timeseries.Restart:
 			use := "the metadata log"
 			if e.Topics {
 				use = "topics"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/health"
 )
 
 // Health returns the part that applies the rules of 'quorate cluster health'. into stays empty if that fails.
@@ -27,15 +27,15 @@ type BrokerState struct {
 
 // StateOf returns a broker's state for every page. The metadata alone cannot tell: a fenced broker may run, and without
 // a majority a dead one is never fenced.
-func (r *Request) StateOf(b view.Broker, report health.Report) BrokerState {
-	words := map[causes.Kind]string{
-		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
-		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store fails",
+func (r *Request) StateOf(b adminclient.Broker, report health.Report) BrokerState {
+	words := map[diagnosis.Kind]string{
+		diagnosis.Disk: "disk hangs", diagnosis.Isolated: "cut off", diagnosis.Blocked: "port blocked", diagnosis.Down: "down",
+		diagnosis.Stuck: "stuck", diagnosis.Sidelined: "sidelined", diagnosis.Full: "disk full", diagnosis.Store: "store fails",
 	}
 	unanswered := slices.Contains(report.Unanswered, b.ID)
 	for _, c := range report.Causes {
 		if c.Node == b.ID && words[c.Kind] != "" {
-			return BrokerState{"bad", words[c.Kind], unanswered || c.Kind == causes.Down}
+			return BrokerState{"bad", words[c.Kind], unanswered || c.Kind == diagnosis.Down}
 		}
 	}
 	switch {
@@ -57,16 +57,16 @@ func (r *Request) StatesOfSilent(ctx context.Context, ids []int32) map[int32]Bro
 	if len(ids) == 0 {
 		return nil
 	}
-	var brokers []view.Broker
+	var brokers []adminclient.Broker
 	var report health.Report
 	r.Gather(ctx, r.Health(&report), Part{What: "Brokers", Ask: func(ctx context.Context) (err error) {
-		brokers, _, err = view.RegisteredBrokers(ctx, r.Local())
+		brokers, _, err = adminclient.RegisteredBrokers(ctx, r.Local())
 		return err
 	}})
 	states := map[int32]BrokerState{}
 	for _, id := range ids {
-		fenced := slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == id && b.Fenced })
-		states[id] = r.StateOf(view.Broker{ID: id, Fenced: fenced}, report)
+		fenced := slices.ContainsFunc(brokers, func(b adminclient.Broker) bool { return b.ID == id && b.Fenced })
+		states[id] = r.StateOf(adminclient.Broker{ID: id, Fenced: fenced}, report)
 		if states[id].Tone == "ok" { // it has answered only the later question
 			states[id] = BrokerState{"bad", "no answer", true}
 		}

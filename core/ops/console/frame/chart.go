@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // Unit is the unit of a chart's values.
@@ -55,7 +55,7 @@ type Series struct {
 }
 
 // TrafficCharts returns the charts of the bytes and the records that clients have sent and read.
-func TrafficCharts(points []history.Point) []Chart {
+func TrafficCharts(points []timeseries.Point) []Chart {
 	var times []int64
 	var in, out, records []float64
 	for _, p := range points {

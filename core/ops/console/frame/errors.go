@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // statusError is an error with its HTTP status.
@@ -45,7 +45,7 @@ func statusOf(err error, otherwise int) int {
 		return http.StatusForbidden
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		return http.StatusNotFound
-	case failure.IsUnavailable(err), errors.Is(err, context.DeadlineExceeded):
+	case clienterror.IsUnavailable(err), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable
 	case fromKafka:
 		return http.StatusUnprocessableEntity
@@ -59,7 +59,7 @@ func explain(err error) string {
 	case *kadm.ShardErrors:
 		var lines []string
 		for _, shard := range e.Errs {
-			line := failure.Reason(shard.Err)
+			line := clienterror.Reason(shard.Err)
 			if shard.Broker.NodeID >= 0 && !strings.Contains(line, "broker") {
 				line = fmt.Sprintf("broker %d: %s", shard.Broker.NodeID, line)
 			}
@@ -67,9 +67,9 @@ func explain(err error) string {
 		}
 		return strings.Join(lines, "; ")
 	case *kerr.Error, *kadm.AuthError:
-		return failure.Reason(err)
+		return clienterror.Reason(err)
 	}
-	return strings.ReplaceAll(failure.OneLine(err), context.DeadlineExceeded.Error(), "timed out")
+	return strings.ReplaceAll(clienterror.OneLine(err), context.DeadlineExceeded.Error(), "timed out")
 }
 
 // Sentence describes an error with a capital letter and a full stop. A first word that may be a name stays as it is.

@@ -18,12 +18,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
 // Kind says what a route does, which decides its method and its limits.
@@ -93,7 +93,7 @@ type Config struct {
 
 	Gate Gate
 	// Client returns a Kafka client whose requests are authorized as those of who.
-	Client func(who delegate.Identity, opts ...kgo.Opt) (*kgo.Client, error)
+	Client func(who impersonation.Identity, opts ...kgo.Opt) (*kgo.Client, error)
 	// Allowed applies the cluster's ACLs.
 	Allowed func(acl.Client, acl.Operation, acl.Resource) bool
 	// AllowedSome reports whether they allow an operation on any resource of a type.

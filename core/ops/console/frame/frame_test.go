@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
 // anyPassword is a gate that believes every login form.
@@ -62,7 +62,7 @@ func newSite(t *testing.T) *site {
 	}
 	s.Console = New(Config{
 		Gate: anyPassword{}, PathPrefix: " tools/kafka/ ",
-		Client: func(delegate.Identity, ...kgo.Opt) (*kgo.Client, error) {
+		Client: func(impersonation.Identity, ...kgo.Opt) (*kgo.Client, error) {
 			return kgo.NewClient(kgo.DisableClientMetrics())
 		},
 		Allowed: func(who acl.Client, _ acl.Operation, _ acl.Resource) bool { return who.Principal == "User:admin" },
@@ -242,7 +242,7 @@ func TestSlowFormsDelayNoPage(t *testing.T) {
 func TestClientsCarryTheFingerprintOfTheLogin(t *testing.T) {
 	s := newSite(t)
 	var got auth.Fingerprint
-	s.cfg.Client = func(who delegate.Identity, _ ...kgo.Opt) (*kgo.Client, error) {
+	s.cfg.Client = func(who impersonation.Identity, _ ...kgo.Opt) (*kgo.Client, error) {
 		got = who.Fingerprint
 		return kgo.NewClient(kgo.DisableClientMetrics())
 	}

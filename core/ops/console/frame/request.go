@@ -15,13 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/ops/delegate"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // partPatience is how long a page waits for a part that it can do without.
@@ -76,9 +76,9 @@ func (r *Request) setPerson(p admin.Person, inSession bool) {
 
 func (r *Request) who() acl.Client { return acl.Client{Principal: r.Principal, Host: r.Host} }
 
-// Identity returns the person as packages delegate and history take it.
-func (r *Request) Identity() delegate.Identity {
-	return delegate.Identity{Principal: r.Principal, Host: r.Host, Fingerprint: r.person.Fingerprint}
+// Identity returns the person as packages impersonation and timeseries take it.
+func (r *Request) Identity() impersonation.Identity {
+	return impersonation.Identity{Principal: r.Principal, Host: r.Host, Fingerprint: r.person.Fingerprint}
 }
 
 // Local returns this node, for requests that any broker can answer. It is never down, and it answers a
@@ -223,7 +223,7 @@ func (r *Request) Lacks(what ...string) bool {
 }
 
 // Absent is like Missing, for the nodes that a history lacks.
-func (r *Request) Absent(what string, nodes history.Missing) {
+func (r *Request) Absent(what string, nodes timeseries.Missing) {
 	for _, n := range nodes {
 		r.Missing(what, errors.New(n.Reason))
 	}

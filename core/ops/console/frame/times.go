@@ -9,8 +9,8 @@ import (
 	"time"
 	_ "time/tzdata" // a container may have no zones
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view"
 )
 
 const (
@@ -102,14 +102,14 @@ type Position struct {
 	End bool
 }
 
-// ParsePosition is like view.ParseResetTarget. If the position is a time, the page names it, and its address gets that
+// ParsePosition is like adminclient.ParseResetTarget. If the position is a time, the page names it, and its address gets that
 // time in place of the text. The address then means the same later, and in other zones.
-func (r *Request) ParsePosition(p Position) (view.ResetTarget, error) {
+func (r *Request) ParsePosition(p Position) (adminclient.ResetTarget, error) {
 	now, err := r.Now()
 	if err != nil {
-		return view.ResetTarget{}, err
+		return adminclient.ResetTarget{}, err
 	}
-	target, err := view.ParseResetTarget(p.Text, now)
+	target, err := adminclient.ParseResetTarget(p.Text, now)
 	at, isTime := target.Time()
 	if err != nil || !isTime {
 		return target, err
@@ -120,7 +120,7 @@ func (r *Request) ParsePosition(p Position) (view.ResetTarget, error) {
 	}
 	r.UsesTime(p.Label, at)
 	r.Pin(p.Field, at.Format(time.RFC3339Nano))
-	return view.TargetAt(at), nil
+	return adminclient.TargetAt(at), nil
 }
 
 func endOfDay(t time.Time) time.Time {

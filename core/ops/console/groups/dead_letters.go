@@ -3,10 +3,10 @@ package groups
 import (
 	"context"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
 )
 
 // deadLetters is the topic for a share group's dead letters.
@@ -20,11 +20,11 @@ func askDeadLetters(ctx context.Context, r *frame.Request, group string) *deadLe
 	if !r.May(acl.DescribeConfigs, groupNamed(group)) {
 		return nil
 	}
-	all, err := view.GroupSettings(ctx, r.Local(), group)
+	all, err := adminclient.GroupSettings(ctx, r.Local(), group)
 	if err != nil {
 		r.Missing("Dead-letter topic", err)
 	}
-	return describeDeadLetters(r, view.DeadLetterTopic(all))
+	return describeDeadLetters(r, adminclient.DeadLetterTopic(all))
 }
 
 // describeDeadLetters returns nil unless the person may describe the topic. The brokers accept a name that is not

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // confirmedTopics is how many topics the confirmation names.
@@ -28,7 +28,7 @@ func (s section) deleteGroup(ctx context.Context, r *frame.Request) error {
 	if n := len(membership.Members); n > 0 {
 		return frame.Errorf(http.StatusConflict, "group %s has %s; stop its consumers before you delete it", name, frame.Plural(n, "member"))
 	}
-	committed, err := view.GroupRef{Name: name, Share: membership.IsShare()}.Offsets(ctx, r.Admin)
+	committed, err := adminclient.GroupRef{Name: name, Share: membership.IsShare()}.Offsets(ctx, r.Admin)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (s section) deleteGroup(ctx context.Context, r *frame.Request) error {
 		return r.Confirm(c)
 	}
 	if _, err := r.Admin.DeleteGroup(ctx, name); err != nil {
-		return failure.Of("delete group "+name, err)
+		return clienterror.Of("delete group "+name, err)
 	}
 	return r.Done("groups", fmt.Sprintf("Deleted group %s.", name))
 }
@@ -53,7 +53,7 @@ func kindFact(share bool) frame.Fact {
 	return frame.Fact{Name: "kind", Value: share, Otherwise: "a group of another kind has taken this name"}
 }
 
-func offsetsByTopic(committed map[view.PartitionID]int64) (lines []string) {
+func offsetsByTopic(committed map[adminclient.PartitionID]int64) (lines []string) {
 	counts := map[string]int{}
 	for id := range committed {
 		counts[id.Topic]++

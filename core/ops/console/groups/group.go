@@ -12,18 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // listedPartitions is how many partitions of a topic a member's row names.
 const listedPartitions = 24
 
 type groupPage struct {
-	view.Membership
-	Lag        history.GroupLag
+	adminclient.Membership
+	Lag        timeseries.GroupLag
 	Reported   bool // the coordinator has contributed to Lag
 	Charts     []frame.Chart
 	Partitions frame.Table[partitionRow]
@@ -34,14 +34,14 @@ type groupPage struct {
 
 // partitionRow is a partition of one of the group's topics.
 type partitionRow struct {
-	history.PartitionLag
+	timeseries.PartitionLag
 	Client  string
 	Holders int // several only in a share group
 	MayRead bool
 }
 
 type memberRow struct {
-	view.Member
+	adminclient.Member
 	Topics []assignment
 	Count  int // of partitions
 }
@@ -95,7 +95,7 @@ func (s section) show(ctx context.Context, r *frame.Request) error {
 }
 
 // visibleMembers leaves out the topics that the person may not describe. A classic assignment names them all.
-func visibleMembers(r *frame.Request, members []view.Member) (rows []memberRow) {
+func visibleMembers(r *frame.Request, members []adminclient.Member) (rows []memberRow) {
 	for _, m := range members {
 		maps.DeleteFunc(m.Assigned, func(topic string, _ map[int32]struct{}) bool { return !r.May(acl.Describe, topicNamed(topic)) })
 		row := memberRow{Member: m, Topics: assignments(m.Assigned)}
@@ -123,18 +123,18 @@ func offsetTitle(share bool) string {
 	return "Committed"
 }
 
-func partitionTable(r *frame.Request, topics []history.TopicLag, members []memberRow, share bool) frame.Table[partitionRow] {
+func partitionTable(r *frame.Request, topics []timeseries.TopicLag, members []memberRow, share bool) frame.Table[partitionRow] {
 	var rows []partitionRow
-	index := map[view.PartitionID]int{}
+	index := map[adminclient.PartitionID]int{}
 	for _, t := range topics {
 		for p := range t.Partitions {
-			index[view.PartitionID{Topic: p.Topic, Partition: p.Partition}] = len(rows)
+			index[adminclient.PartitionID{Topic: p.Topic, Partition: p.Partition}] = len(rows)
 			rows = append(rows, partitionRow{PartitionLag: *p, MayRead: r.May(acl.Read, topicNamed(p.Topic))})
 		}
 	}
 	for _, m := range members {
 		m.Assigned.Each(func(topic string, partition int32) {
-			i, ok := index[view.PartitionID{Topic: topic, Partition: partition}]
+			i, ok := index[adminclient.PartitionID{Topic: topic, Partition: partition}]
 			if !ok {
 				i, rows = len(rows), append(rows, partitionRow{Topic: topic, Partition: partition, Committed: -1, End: -1})
 			}
@@ -163,7 +163,7 @@ func partitionTable(r *frame.Request, topics []history.TopicLag, members []membe
 // chartGap is the time without a sample that interrupts a line.
 const chartGap = 35 * time.Second
 
-func lagCharts(points []history.LagPoint) []frame.Chart {
+func lagCharts(points []timeseries.LagPoint) []frame.Chart {
 	var times []int64
 	var records, seconds []float64
 	for i, p := range points {

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/offsetreset"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/resets"
 )
 
 // resetPage is the form, and the preview once a target is given.
@@ -24,11 +24,11 @@ type resetPage struct {
 	Members                      int
 	Share                        bool
 
-	Preview frame.Table[view.ResetOffset]
+	Preview frame.Table[adminclient.ResetOffset]
 	Plan    string // what the button applies
 	Action  string // the address of the preview
 	Effect  string
-	Mirrors resets.Mirroring
+	Mirrors offsetreset.Mirroring
 	Clamped int64
 }
 
@@ -52,7 +52,9 @@ func (s section) openReset(ctx context.Context, r *frame.Request) (*resetPage, e
 	return p, err
 }
 
-func (p *resetPage) ref() view.GroupRef { return view.GroupRef{Name: p.Group, Share: p.Share} }
+func (p *resetPage) ref() adminclient.GroupRef {
+	return adminclient.GroupRef{Name: p.Group, Share: p.Share}
+}
 
 func (p *resetPage) render(r *frame.Request, problem error) error {
 	return r.Render(frame.Page{
@@ -72,10 +74,10 @@ func (s section) previewReset(ctx context.Context, r *frame.Request) error {
 	return p.render(r, p.preview(ctx, r))
 }
 
-func (p *resetPage) target(r *frame.Request) (view.ResetTarget, error) {
+func (p *resetPage) target(r *frame.Request) (adminclient.ResetTarget, error) {
 	now, err := r.Now()
 	if err != nil {
-		return view.ResetTarget{}, err
+		return adminclient.ResetTarget{}, err
 	}
 	target, err := r.ParsePosition(frame.Position{Field: "to", Label: "The target is the first record at or after", Text: p.To})
 	if err != nil {
@@ -92,7 +94,7 @@ func (p *resetPage) partitionList() []string {
 	return strings.Fields(strings.ReplaceAll(p.Partitions, ",", " "))
 }
 
-func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOffset, error) {
+func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]adminclient.ResetOffset, error) {
 	target, err := p.target(r)
 	if err != nil {
 		return nil, err
@@ -116,22 +118,22 @@ func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOff
 			return nil, frame.Errorf(http.StatusForbidden, "a reset needs the permission to read topic %s, which %s does not have", topic, r.Principal)
 		}
 	}
-	return view.PlanReset(ctx, r.Kafka, p.ref(), topics, only, target)
+	return adminclient.PlanReset(ctx, r.Kafka, p.ref(), topics, only, target)
 }
 
 // about names what the preview of a plan says. The ends of the partitions are not part of it, so producers may continue.
-func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []view.ResetOffset) (refusal, err error) {
-	if p.Mirrors, err = resets.AskMirrors(ctx, r.Kafka, p.Group, plan); err != nil {
+func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []adminclient.ResetOffset) (refusal, err error) {
+	if p.Mirrors, err = offsetreset.AskMirrors(ctx, r.Kafka, p.Group, plan); err != nil {
 		return nil, err
 	}
 	// A mirror moves the offsets that it copies every few seconds, so a preview that relied on them could never be applied.
-	atRest := slices.DeleteFunc(slices.Clone(plan), func(o view.ResetOffset) bool { return p.Mirrors.Copied[o.Topic] })
+	atRest := slices.DeleteFunc(slices.Clone(plan), func(o adminclient.ResetOffset) bool { return p.Mirrors.Copied[o.Topic] })
 	facts := []frame.Fact{
 		kindFact(p.Share),
-		{Name: "topics", Value: column(plan, func(o view.ResetOffset) any { return o.TopicID }), Otherwise: "a topic was deleted and created again"},
+		{Name: "topics", Value: column(plan, func(o adminclient.ResetOffset) any { return o.TopicID }), Otherwise: "a topic was deleted and created again"},
 		{Name: "mirrors", Value: p.Mirrors.Warnings, Otherwise: "a mirror has begun or ceased to copy the group"},
-		{Name: "previous", Value: column(atRest, func(o view.ResetOffset) any { return o.Previous }), Otherwise: "the group's offsets have changed"},
-		{Name: "offsets", Value: column(plan, func(o view.ResetOffset) any { return o.Offset }), Otherwise: "the records at a new offset were deleted"},
+		{Name: "previous", Value: column(atRest, func(o adminclient.ResetOffset) any { return o.Previous }), Otherwise: "the group's offsets have changed"},
+		{Name: "offsets", Value: column(plan, func(o adminclient.ResetOffset) any { return o.Offset }), Otherwise: "the records at a new offset were deleted"},
 		{Name: "effect", Value: column(atRest, effectOf), Otherwise: "records that the preview has counted were deleted or finished"},
 	}
 	// An empty field means "all", which the plan must still cover.
@@ -139,20 +141,20 @@ func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []view.Res
 		facts = append(facts, frame.Fact{Name: "all-topics", Value: p.Topics, Otherwise: "the group's topics have changed"})
 	}
 	if len(p.partitionList()) == 0 {
-		counts := column(plan, func(o view.ResetOffset) any { return o.Partitions })
+		counts := column(plan, func(o adminclient.ResetOffset) any { return o.Partitions })
 		facts = append(facts, frame.Fact{Name: "all-partitions", Value: counts, Otherwise: "a topic has got more partitions"})
 	}
 	return r.About(facts...), nil
 }
 
-func column(plan []view.ResetOffset, of func(view.ResetOffset) any) (values []any) {
+func column(plan []adminclient.ResetOffset, of func(adminclient.ResetOffset) any) (values []any) {
 	for _, o := range plan {
 		values = append(values, of(o))
 	}
 	return values
 }
 
-func effectOf(o view.ResetOffset) any { return [2]int64{o.Skipped, o.Repeated} }
+func effectOf(o adminclient.ResetOffset) any { return [2]int64{o.Skipped, o.Repeated} }
 
 // preview adds the preview for the form's target to the page.
 func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
@@ -168,10 +170,10 @@ func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
 			p.Clamped++
 		}
 	}
-	p.Effect = resets.Count(ctx, r.Kafka, r.Decoder(), plan).Words(frame.Plural)
+	p.Effect = offsetreset.Count(ctx, r.Kafka, r.Decoder(), plan).Words(frame.Plural)
 	p.Action = r.Self()
 	p.Plan = formatPlan(plan)
-	p.Preview = frame.NewTable(r, plan, frame.TableSpec[view.ResetOffset]{Noun: "partition", Columns: []frame.Column[view.ResetOffset]{
+	p.Preview = frame.NewTable(r, plan, frame.TableSpec[adminclient.ResetOffset]{Noun: "partition", Columns: []frame.Column[adminclient.ResetOffset]{
 		{Title: "Topic"},
 		{Title: "Partition", Numeric: true},
 		{Title: offsetTitle(p.Share), Numeric: true, Class: "wide"},
@@ -183,7 +185,7 @@ func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
 }
 
 // formatPlan writes the offsets into the form, so that the preview is applied even if the partitions have grown since.
-func formatPlan(plan []view.ResetOffset) string {
+func formatPlan(plan []adminclient.ResetOffset) string {
 	var out strings.Builder
 	for _, o := range plan {
 		fmt.Fprintf(&out, "%s %d %d,", o.Topic, o.Partition, o.Offset)
@@ -191,9 +193,9 @@ func formatPlan(plan []view.ResetOffset) string {
 	return strings.TrimSuffix(out.String(), ",")
 }
 
-func parsePlan(text string) (plan []view.ResetOffset, err error) {
+func parsePlan(text string) (plan []adminclient.ResetOffset, err error) {
 	for entry := range strings.SplitSeq(text, ",") {
-		var o view.ResetOffset
+		var o adminclient.ResetOffset
 		if _, err := fmt.Sscan(entry, &o.Topic, &o.Partition, &o.Offset); err != nil || o.Offset < 0 {
 			return nil, frame.Errorf(http.StatusBadRequest, "the form has no valid plan; preview the reset again")
 		}
@@ -211,7 +213,7 @@ func (s section) applyReset(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return err
 	}
-	plan, err := view.ReviewReset(ctx, r.Kafka, p.ref(), shown)
+	plan, err := adminclient.ReviewReset(ctx, r.Kafka, p.ref(), shown)
 	if err != nil {
 		return p.render(r, fmt.Errorf("nothing was reset: %w", err))
 	}
@@ -222,7 +224,7 @@ func (s section) applyReset(ctx context.Context, r *frame.Request) error {
 	if refusal != nil {
 		return p.render(r, errors.Join(refusal, p.preview(ctx, r)))
 	}
-	done, err := view.CommitReset(ctx, r.Admin, p.ref(), plan)
+	done, err := adminclient.CommitReset(ctx, r.Admin, p.ref(), plan)
 	if err != nil {
 		return p.render(r, fmt.Errorf("%d of %s reset: %w", len(done), frame.Plural(len(plan), "offset"), err))
 	}

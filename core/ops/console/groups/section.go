@@ -1,6 +1,6 @@
 // Package groups is the console's pages for consumer groups, share groups and open transactions.
 //
-// The lag comes from package history, which applies the person's ACLs. Everything else is asked as the person.
+// The lag comes from package timeseries, which applies the person's ACLs. Everything else is asked as the person.
 package groups
 
 import (
@@ -12,20 +12,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 //go:embed templates static
 var files embed.FS
 
-type section struct{ history *history.History }
+type section struct{ history *timeseries.History }
 
 // Section returns the pages.
-func Section(h *history.History) frame.Section {
+func Section(h *timeseries.History) frame.Section {
 	s := section{h}
 	return frame.Section{
 		Name: "groups", Files: files, Funcs: template.FuncMap{"stateTone": stateTone, "age": age},
@@ -45,7 +45,7 @@ func Section(h *history.History) frame.Section {
 }
 
 // lags returns the lag of the groups that the person may describe, and notes on the page what is missing.
-func (s section) lags(ctx context.Context, r *frame.Request) map[string]history.GroupLag {
+func (s section) lags(ctx context.Context, r *frame.Request) map[string]timeseries.GroupLag {
 	lags, err := s.history.Lag(ctx, r.Identity())
 	if err != nil {
 		r.Missing("Lag", err)
@@ -63,11 +63,11 @@ func (s section) checkAnyGroup(r *frame.Request, name string) error {
 	return frame.Errorf(http.StatusNotFound, "there is no group %q", name)
 }
 
-func (s section) members(ctx context.Context, r *frame.Request, name string) (view.Membership, error) {
+func (s section) members(ctx context.Context, r *frame.Request, name string) (adminclient.Membership, error) {
 	if err := s.checkAnyGroup(r, name); err != nil {
-		return view.Membership{}, err
+		return adminclient.Membership{}, err
 	}
-	return view.DescribeMembers(ctx, r.Admin, name)
+	return adminclient.DescribeMembers(ctx, r.Admin, name)
 }
 
 // noteCoordinators reports a part as missing if a partition of the coordinators' topic has no leader. The brokers that

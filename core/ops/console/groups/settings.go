@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // settingsPage is one form for all settings, because some are valid only together.
@@ -23,7 +23,7 @@ type settingsPage struct {
 
 // settingField is empty if the group has no value of its own.
 type settingField struct {
-	view.GroupSetting
+	adminclient.GroupSetting
 	Definition settings.Setting
 	// Was is the group's own value when the page was made. It tells which fields the person has edited.
 	Typed, Was string
@@ -33,7 +33,7 @@ type settingField struct {
 func (s section) openSettings(ctx context.Context, r *frame.Request) (*settingsPage, error) {
 	p := &settingsPage{Group: r.Name("group")}
 	p.MayChange = r.MayChange(acl.AlterConfigs, groupNamed(p.Group))
-	all, err := view.GroupSettings(ctx, r.Local(), p.Group)
+	all, err := adminclient.GroupSettings(ctx, r.Local(), p.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (p *settingsPage) save(ctx context.Context, r *frame.Request, edited []sett
 	req.Resources = append(req.Resources, resource)
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+		err = clienterror.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	}
 	return fmt.Sprintf("Changed the settings of group %s: %s.%s", p.Group, strings.Join(changes, ", "), remark), err
 }

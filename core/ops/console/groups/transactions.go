@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 type transactionRow struct {
@@ -24,7 +24,7 @@ type transactionRow struct {
 func listTransactions(ctx context.Context, r *frame.Request) error {
 	var listed kadm.ListedTransactions
 	r.Gather(ctx, frame.Part{What: "Transactions", Ask: func(ctx context.Context) (err error) {
-		listed, err = r.Admin.ListTransactions(ctx, nil, view.OpenTransactionStates())
+		listed, err = r.Admin.ListTransactions(ctx, nil, adminclient.OpenTransactionStates())
 		return err
 	}})
 	noteCoordinators(r, "Transactions", settings.TransactionsTopic)
@@ -38,9 +38,9 @@ func listTransactions(ctx context.Context, r *frame.Request) error {
 	var rows []transactionRow
 	for _, x := range described.Sorted() {
 		if x.Err != nil && !errors.Is(x.Err, kerr.TransactionalIDNotFound) {
-			r.Missing("Transactions", failure.Explain(x.Err, ""))
+			r.Missing("Transactions", clienterror.Explain(x.Err, ""))
 		}
-		if x.Err == nil && view.IsOpenTransaction(x.State) { // it may have ended since it was listed
+		if x.Err == nil && adminclient.IsOpenTransaction(x.State) { // it may have ended since it was listed
 			rows = append(rows, newTransactionRow(x))
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/protocol/adminapi/mirrors"
 )
 
@@ -78,7 +78,7 @@ func describe(ctx context.Context, r *frame.Request) error {
 		notes = append(notes, fmt.Sprintf("The %s %s is not copied: %s", s.Kind, s.Name, s.Reason))
 	}
 	data := mirrorPage{
-		Status: m, Scope: view.MirrorScope(m), Notes: firstOf(notes),
+		Status: m, Scope: adminclient.MirrorScope(m), Notes: firstOf(notes),
 		Warnings:   firstOf(append(m.Obstacles(func(p mirrors.Partition) bool { return p.State != mirrors.Following }), m.Problems...)),
 		TopicTable: frame.NewTable(r, m.Topics, progressSpec("Topic", "Partitions", func(t mirrors.Topic) (string, mirrors.Progress) { return t.Name, t.Progress })),
 		GroupTable: frame.NewTable(r, m.Groups, frame.TableSpec[mirrors.Group]{Noun: "group", Sort: "name", Prefix: "groups-", Columns: []frame.Column[mirrors.Group]{

@@ -1,18 +1,18 @@
 package overview
 
 import (
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // broker is a row of the table of brokers.
 type broker struct {
-	view.Broker
+	adminclient.Broker
 	Controller bool
 	State      frame.BrokerState
-	Disk       view.Disk     // zero if it did not answer
-	Rate       *history.Rate // nil if it did not answer
+	Disk       adminclient.Disk // zero if it did not answer
+	Rate       *timeseries.Rate // nil if it did not answer
 }
 
 // Used returns how full the broker's disk is, in percent.
@@ -23,7 +23,7 @@ func (b broker) Used() int64 {
 	return int64(100 * (1 - float64(b.Disk.Free)/float64(b.Disk.Total)))
 }
 
-func brokerRows(brokers []view.Broker, controller int32, layout view.Layout, storage view.Storage, traffic history.Throughput) []broker {
+func brokerRows(brokers []adminclient.Broker, controller int32, layout adminclient.Layout, storage adminclient.Storage, traffic timeseries.Throughput) []broker {
 	replicas, leads := map[int32]int{}, map[int32]int{}
 	for _, t := range layout.Topics {
 		for _, p := range t.Partitions {

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/cluster/commitstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -23,7 +23,7 @@ const fullDisk = 90
 // verdict is the cluster's health in words. The zero value means that it is not known.
 type verdict struct {
 	Tone, Title, Text string
-	Causes            []causes.Cause
+	Causes            []diagnosis.Cause
 	// MoreCauses counts those that are not listed.
 	MoreCauses int
 	Findings   []finding // brokers before the effects of their absence
@@ -139,7 +139,7 @@ func inWords(report health.Report, whole bool) verdict {
 	if report.Log != nil {
 		v.Backend = humanize.Backend(report.Log.Backend, report.Log.Plugin)
 	}
-	folded := causes.Folded(report.Causes)
+	folded := diagnosis.Folded(report.Causes)
 	v.report, v.Causes = report, folded[:min(len(folded), shownProblems)]
 	v.MoreCauses = len(folded) - len(v.Causes)
 	failed, halfBroken, unsure := map[string]bool{}, false, false
@@ -197,7 +197,7 @@ func inWords(report health.Report, whole bool) verdict {
 
 // isCutOff reports whether the node that serves the page reaches no other. No other can then name its address.
 func isCutOff(report health.Report) bool {
-	return slices.ContainsFunc(report.Causes, func(c causes.Cause) bool { return c.Kind == causes.Isolated && c.Address == "" })
+	return slices.ContainsFunc(report.Causes, func(c diagnosis.Cause) bool { return c.Kind == diagnosis.Isolated && c.Address == "" })
 }
 
 // warnOfDisks adds a finding for the disks that are nearly full, unless health.SpaceRule names them. That rule

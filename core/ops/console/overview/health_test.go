@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/causes"
-	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/health"
 )
 
 func TestEveryRuleHasATitle(t *testing.T) {
@@ -40,11 +40,11 @@ func TestVerdicts(t *testing.T) {
 
 func TestFullDisks(t *testing.T) {
 	v := inWords(health.Report{}, true)
-	v.warnOfDisks([]broker{{Disk: view.Disk{Total: 100, Free: 11}}, {}})
+	v.warnOfDisks([]broker{{Disk: adminclient.Disk{Total: 100, Free: 11}}, {}})
 	if v.Tone != "ok" {
 		t.Errorf("with enough space: %+v", v)
 	}
-	v.warnOfDisks([]broker{{ID: 2, Disk: view.Disk{Total: 100, Free: 5}}})
+	v.warnOfDisks([]broker{{ID: 2, Disk: adminclient.Disk{Total: 100, Free: 5}}})
 	if v.Tone != "warn" || v.Findings[0].Problems[0] != "broker 2 has 5 B free" {
 		t.Errorf("with a full disk: %+v", v)
 	}
@@ -54,7 +54,7 @@ func TestTheCauseComesFirst(t *testing.T) {
 	v := inWords(health.Report{Findings: []health.Finding{
 		{Rule: "metadata-voters", State: health.Failed}, {Rule: "preferred-leaders", State: health.Warning}, {Rule: brokersRule, State: health.Failed},
 	}}, true)
-	v.warnOfDisks([]broker{{Disk: view.Disk{Total: 100}}})
+	v.warnOfDisks([]broker{{Disk: adminclient.Disk{Total: 100}}})
 	if len(v.Findings) != 3 || v.Findings[0].Rule != brokersRule || len(v.Warnings) != 1 || v.Warnings[0].List() != "problems?only=preferred-leaders" {
 		t.Errorf("got %+v", v)
 	}
@@ -62,7 +62,7 @@ func TestTheCauseComesFirst(t *testing.T) {
 
 func TestARunningBrokerIsNotCalledDown(t *testing.T) {
 	v := inWords(health.Report{
-		Causes: []causes.Cause{{Kind: causes.Blocked, Node: 1}}, Running: []int32{2},
+		Causes: []diagnosis.Cause{{Kind: diagnosis.Blocked, Node: 1}}, Running: []int32{2},
 		Findings: []health.Finding{{Rule: brokersRule, State: health.Failed}, {Rule: health.NodesRule, State: health.Warning}},
 	}, true)
 	if len(v.Causes) != 1 || len(v.Findings) != 1 || len(v.Warnings) != 0 || v.Findings[0].Title != "Brokers are fenced" {

@@ -5,18 +5,18 @@ import (
 	"context"
 	"embed"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 //go:embed templates static
 var files embed.FS
 
 // Section returns the overview.
-func Section(past *history.History) frame.Section {
+func Section(past *timeseries.History) frame.Section {
 	return frame.Section{
 		Name: "overview", Files: files, Nav: []frame.Link{{Text: "Overview", URL: "./"}},
 		Routes: []frame.Route{
@@ -34,35 +34,35 @@ type page struct {
 	Brokers          frame.Table[broker]
 	Live, Well       int // brokers that are not fenced; brokers that are shown as up
 	Topics, Internal int
-	Partitions       view.Condition
+	Partitions       adminclient.Condition
 	// Partial is set if there may be topics that the person may not describe. Hidden counts their partitions, if that is known.
 	Partial bool
 	Hidden  int
 	Stored  int64 // by all replicas
-	Now     history.Rate
+	Now     timeseries.Rate
 	Charts  []frame.Chart
 	// Disks and Rates count the brokers that have contributed to Stored and to Now.
 	Disks, Rates int
 }
 
-func show(ctx context.Context, r *frame.Request, past *history.History) error {
-	brokers, controller, err := view.RegisteredBrokers(ctx, r.Local())
+func show(ctx context.Context, r *frame.Request, past *timeseries.History) error {
+	brokers, controller, err := adminclient.RegisteredBrokers(ctx, r.Local())
 	if err != nil {
 		return err
 	}
-	layout, err := view.AskLayout(ctx, r.Local())
+	layout, err := adminclient.AskLayout(ctx, r.Local())
 	if err != nil {
 		return err
 	}
 	p := page{Whole: r.May(acl.Describe, acl.TheCluster), Live: len(layout.Live)}
 	p.Hidden, p.Partial = layout.Hidden()
-	var storage view.Storage
-	var traffic history.Throughput
+	var storage adminclient.Storage
+	var traffic timeseries.Throughput
 	var report health.Report
 	parts := []frame.Part{r.Health(&report)}
 	if p.Whole {
 		parts = append(parts, frame.Part{What: "Disks", Ask: func(ctx context.Context) (err error) {
-			storage, err = view.AskStorage(ctx, r.Kafka, layout.Live, nil)
+			storage, err = adminclient.AskStorage(ctx, r.Kafka, layout.Live, nil)
 			return err
 		}}, frame.Part{What: "Throughput", Ask: func(ctx context.Context) (err error) {
 			traffic, err = past.Throughput(ctx, r.Identity())
@@ -70,7 +70,7 @@ func show(ctx context.Context, r *frame.Request, past *history.History) error {
 		}})
 	}
 	if r.May(acl.DescribeConfigs, acl.TheCluster) {
-		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return view.ReadCordons(ctx, r.Local(), brokers) }})
+		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return adminclient.ReadCordons(ctx, r.Local(), brokers) }})
 	}
 	r.Gather(ctx, parts...)
 	r.Absent("Throughput", traffic.Missing)

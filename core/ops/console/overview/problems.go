@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/health"
 )
 
 type problemRow struct{ Rule, Title, Text string }

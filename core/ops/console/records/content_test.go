@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/adminclient/records"
 )
 
 // written shows spans with their escapes and remarks in angle brackets.

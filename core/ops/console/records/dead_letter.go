@@ -1,9 +1,9 @@
 package records
 
 import (
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // origin is the record that a dead letter stands for.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // These parameters limit a download to the records of a list's page. They are the cursors of Reader.Edges.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // exportFile writes JSON lines. It begins the download as late as it can, since an error can then still be shown.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient/records"
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // registryPatience is how long a read waits for the schemas of its keys, and for those of its values.

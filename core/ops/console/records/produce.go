@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -141,7 +141,7 @@ func offerProduce(ctx context.Context, r *frame.Request, f produceForm) error {
 
 // lookUpWritable identifies a topic. refusal says why the person cannot write to it.
 func lookUpWritable(ctx context.Context, r *frame.Request, name string) (topic frame.Fact, refusal, err error) {
-	layout, err := view.AskLayout(ctx, r.Local(), name)
+	layout, err := adminclient.AskLayout(ctx, r.Local(), name)
 	if err != nil {
 		return frame.Fact{}, nil, err
 	}

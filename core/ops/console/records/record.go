@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // shownSizes bound what the page of a record shows.

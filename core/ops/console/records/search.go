@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // reportInterval is how often a search sends its progress and its matches.

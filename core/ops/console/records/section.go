@@ -1,7 +1,7 @@
 // Package records is the console's pages for the records of a topic: browse, search, live tail, produce, send again
 // and download.
 //
-// Package core/view/records does the reading. The contents of a record reach the browser only as HTML that was escaped
+// Package core/adminclient/records does the reading. The contents of a record reach the browser only as HTML that was escaped
 // here, or as an attachment; no script parses them, so 64-bit numbers stay exact.
 package records
 
@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient/records"
+	"github.com/quorate/quorate/core/adminclient/schemas"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/schemas"
 )
 
 //go:embed templates static

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // selection is the parameters that the pages share, as typed and as understood.
@@ -48,7 +48,7 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 		return s, err
 	}
 	if s.Until != "" {
-		s.of.Until = new(view.ResetTarget)
+		s.of.Until = new(adminclient.ResetTarget)
 		if *s.of.Until, err = parsePosition(r, frame.Position{Field: "until", Label: "Until just before", Text: s.Until, End: true}); err != nil {
 			return s, err
 		}
@@ -90,7 +90,7 @@ func compile(r *frame.Request, q records.Query) (matcher *records.Matcher, err e
 func (s selection) searchRange() records.Range {
 	of := s.of
 	if of.From.IsLatest() {
-		of.From = view.ResetTarget{}
+		of.From = adminclient.ResetTarget{}
 	}
 	return of
 }
@@ -116,7 +116,7 @@ func parsePartitions(text string) (first, count int32, err error) {
 	return int32(a), int32(b - a + 1), nil
 }
 
-func parsePosition(r *frame.Request, p frame.Position) (view.ResetTarget, error) {
+func parsePosition(r *frame.Request, p frame.Position) (adminclient.ResetTarget, error) {
 	synonym := map[string]string{"oldest": "earliest", "newest": "latest"}[strings.ToLower(p.Text)] // the pages' own words
 	p.Text = cmp.Or(synonym, p.Text)
 	target, err := r.ParsePosition(p)

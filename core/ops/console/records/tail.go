@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // cursorParameter holds the place after the rows that a stopped tail has shown.

@@ -6,16 +6,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // lookUp returns the topic that the address names, and the source of its mirror, if any.
 func lookUp(ctx context.Context, r *frame.Request) (t kmsg.MetadataResponseTopic, mirror string, err error) {
 	name := r.Name("topic")
-	layout, err := view.AskLayout(ctx, r.Local(), name)
+	layout, err := adminclient.AskLayout(ctx, r.Local(), name)
 	if err != nil {
 		return t, "", err
 	}
@@ -57,7 +57,7 @@ func grow(ctx context.Context, r *frame.Request) error {
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: int32(wanted)}}
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = clienterror.ExplainCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil {
 		return r.Render(growPage(r, has, err))

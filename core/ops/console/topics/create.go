@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 func mayCreate(r *frame.Request) bool {
@@ -84,7 +84,7 @@ func sendCreate(ctx context.Context, r *frame.Request, wanted kmsg.CreateTopicsR
 		return "", err
 	}
 	t := resp.Topics[0]
-	if err := failure.ExplainCode(t.ErrorCode, t.ErrorMessage); err != nil {
+	if err := clienterror.ExplainCode(t.ErrorCode, t.ErrorMessage); err != nil {
 		return "", err
 	}
 	if t.NumPartitions < 0 { // hidden from a person who may not describe its settings

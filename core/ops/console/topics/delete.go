@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/protocol/adminapi/lag"
 )
 
@@ -73,10 +73,10 @@ func deleteByID(ctx context.Context, r *frame.Request, t topic) error {
 	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.id}}
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = clienterror.ExplainCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil {
-		return failure.Of("delete topic "+t.Name, err)
+		return clienterror.Of("delete topic "+t.Name, err)
 	}
 	return r.Done("topics", fmt.Sprintf("Deleted topic %s.", t.Name))
 }
@@ -85,10 +85,10 @@ func deleteByID(ctx context.Context, r *frame.Request, t topic) error {
 func (t topic) contents(ctx context.Context, r *frame.Request) string {
 	held := "an unknown number of records"
 	if !t.Partial {
-		offsets := map[view.PartitionID][]lag.Run{}
+		offsets := map[adminclient.PartitionID][]lag.Run{}
 		for _, p := range t.Rows {
 			if p.End > p.Start {
-				offsets[view.PartitionID{Topic: t.Name, Partition: p.Partition}] = []lag.Run{{First: p.Start, Last: p.End - 1}}
+				offsets[adminclient.PartitionID{Topic: t.Name, Partition: p.Partition}] = []lag.Run{{First: p.Start, Last: p.End - 1}}
 			}
 		}
 		held = records.Count(ctx, r.Kafka, r.Decoder(), offsets).Words(frame.Plural)

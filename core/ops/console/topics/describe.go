@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/records"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/records"
-	"github.com/quorate/quorate/core/view/replication"
 )
 
 // topic is everything that the pages know about a topic, except for its settings.
@@ -64,7 +64,7 @@ func (p partition) InSync(broker int32) bool { return slices.Contains(p.ISR, bro
 // load fails only if the topic cannot be described at all. It gathers further parts, which may fill seen.
 func load(ctx context.Context, r *frame.Request, seen *traffic, parts ...frame.Part) (topic, error) {
 	name := r.Name("topic")
-	layout, err := view.AskLayout(ctx, r.Local(), name)
+	layout, err := adminclient.AskLayout(ctx, r.Local(), name)
 	if err != nil {
 		return topic{}, err
 	}
@@ -72,19 +72,19 @@ func load(ctx context.Context, r *frame.Request, seen *traffic, parts ...frame.P
 	for _, p := range own.Partitions {
 		wanted.Partitions = append(wanted.Partitions, p.Partition)
 	}
-	var storage view.Storage
-	var ranges view.LogRanges
+	var storage adminclient.Storage
+	var ranges adminclient.LogRanges
 	var listErr error
 	var tiered tiers
 	parts = append(parts, tiersPart(r, name, own.Partitions, &tiered))
 	r.Gather(ctx, append(parts, sizesPart(r, layout, []kmsg.DescribeLogDirsRequestTopic{wanted}, &storage), frame.Part{What: "Offsets", Ask: func(ctx context.Context) error {
-		ranges, listErr = view.ListRanges(ctx, r.Admin, []string{name})
+		ranges, listErr = adminclient.ListRanges(ctx, r.Admin, []string{name})
 		return listErr
 	}})...)
 
 	t := topic{summary: summarize(own, layout, storage, *seen), Tiers: tiered, id: own.TopicID}
 	for _, p := range own.Partitions {
-		id := view.PartitionID{Topic: name, Partition: p.Partition}
+		id := adminclient.PartitionID{Topic: name, Partition: p.Partition}
 		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1}
 		if size, ok := storage.Sizes[id]; ok {
 			row.Size = size

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/view/records"
 )
 
 // empty deletes a topic's records once the person has typed its name. It deletes only those that the confirmation has
@@ -83,12 +83,12 @@ func emptyFailure(topic string, partitions int, deleted kadm.DeleteRecordsRespon
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.PolicyViolation):
-		err = failure.Explain(err, onlyCompacted)
+		err = clienterror.Explain(err, onlyCompacted)
 	case errors.Is(err, kerr.RequestTimedOut):
-		err = failure.Explain(err, "some replicas have not deleted their records yet; they will catch up")
+		err = clienterror.Explain(err, "some replicas have not deleted their records yet; they will catch up")
 	}
 	if emptied > 0 {
-		return failure.Of(fmt.Sprintf("only %d of %d partitions of topic %s were emptied", emptied, partitions, topic), err)
+		return clienterror.Of(fmt.Sprintf("only %d of %d partitions of topic %s were emptied", emptied, partitions, topic), err)
 	}
-	return failure.Of("empty topic "+topic, err)
+	return clienterror.Of("empty topic "+topic, err)
 }

@@ -6,17 +6,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/replication"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
-	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 // summary is a topic in a few figures.
 type summary struct {
-	view.Condition
-	history.Rate
+	adminclient.Condition
+	timeseries.Rate
 	Name        string
 	Internal    bool
 	Replicas    int
@@ -30,7 +30,7 @@ type summary struct {
 
 // traffic is what the brokers have said about their topics just now.
 type traffic struct {
-	rates  map[string]history.Rate
+	rates  map[string]timeseries.Rate
 	silent map[int32]bool // the brokers that have not answered
 }
 
@@ -42,7 +42,7 @@ func (s summary) SizeText() string {
 	return frame.FormatBytes(s.Size)
 }
 
-func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.Storage, seen traffic) summary {
+func summarize(t kmsg.MetadataResponseTopic, layout adminclient.Layout, storage adminclient.Storage, seen traffic) summary {
 	s := summary{Name: *t.Topic, Internal: t.IsInternal, Rate: seen.rates[*t.Topic], Replication: layout.Replication.Topics[*t.Topic], Size: -1}
 	s.Add(t.Partitions...)
 	for _, p := range t.Partitions {
@@ -50,7 +50,7 @@ func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.St
 		if slices.ContainsFunc(p.ISR, func(id int32) bool { return seen.silent[id] }) {
 			s.Unconfirmed++
 		}
-		if size, ok := storage.Sizes[view.PartitionID{Topic: s.Name, Partition: p.Partition}]; ok {
+		if size, ok := storage.Sizes[adminclient.PartitionID{Topic: s.Name, Partition: p.Partition}]; ok {
 			s.Size = max(s.Size, 0) + size
 		} else {
 			s.Unsized = true
@@ -60,10 +60,10 @@ func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.St
 }
 
 // sizesPart asks for the sizes of the given partitions, or of all, if the person may see them.
-func sizesPart(r *frame.Request, layout view.Layout, only []kmsg.DescribeLogDirsRequestTopic, into *view.Storage) frame.Part {
+func sizesPart(r *frame.Request, layout adminclient.Layout, only []kmsg.DescribeLogDirsRequestTopic, into *adminclient.Storage) frame.Part {
 	return frame.Part{What: "Sizes", Ask: func(ctx context.Context) (err error) {
 		if r.May(acl.Describe, acl.TheCluster) {
-			*into, err = view.AskStorage(ctx, r.Kafka, layout.Live, only)
+			*into, err = adminclient.AskStorage(ctx, r.Kafka, layout.Live, only)
 		}
 		return err
 	}}
@@ -92,11 +92,11 @@ type listPage struct {
 }
 
 func (p pages) list(ctx context.Context, r *frame.Request) error {
-	layout, err := view.AskLayout(ctx, r.Local())
+	layout, err := adminclient.AskLayout(ctx, r.Local())
 	if err != nil {
 		return err
 	}
-	var storage view.Storage
+	var storage adminclient.Storage
 	var seen traffic
 	r.Gather(ctx, sizesPart(r, layout, nil, &storage), p.ratesPart(r, &seen))
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view/failure"
 )
 
 // setting is a setting with its value for one topic.
@@ -59,10 +59,10 @@ func askSettings(ctx context.Context, r *frame.Request) (own []setting, err erro
 	req.Resources, req.IncludeSynonyms = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}, true
 	resp, err := req.RequestWith(ctx, r.Local())
 	if err == nil {
-		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+		err = clienterror.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	}
 	if err != nil {
-		return nil, failure.Of("describe the settings of topic "+topic, err)
+		return nil, clienterror.Of("describe the settings of topic "+topic, err)
 	}
 	var others []setting
 	for _, c := range resp.Resources[0].Configs {
@@ -196,7 +196,7 @@ func (s setting) alter(ctx context.Context, r *frame.Request, change kmsg.Increm
 	if err != nil {
 		return err
 	}
-	return failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	return clienterror.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
 // shown formats a value for a sentence.

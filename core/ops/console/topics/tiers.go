@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -36,7 +36,7 @@ func tiersPart(r *frame.Request, name string, partitions []kmsg.MetadataResponse
 		for _, p := range partitions {
 			leaders[p.Partition] = p.Leader
 		}
-		list, err := view.AskTiered(ctx, name, leaders, func(id int) kmsg.Requestor { return r.Kafka.Broker(id) })
+		list, err := adminclient.AskTiered(ctx, name, leaders, func(id int) kmsg.Requestor { return r.Kafka.Broker(id) })
 		if len(list) == 0 {
 			return nil // the topic may not be tiered, and the other parts report a silent leader
 		}

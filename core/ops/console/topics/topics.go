@@ -6,17 +6,17 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
 //go:embed templates
 var files embed.FS
 
 // pages are the pages that show rates.
-type pages struct{ past *history.History }
+type pages struct{ past *timeseries.History }
 
 // Section returns the pages about topics.
-func Section(past *history.History) frame.Section {
+func Section(past *timeseries.History) frame.Section {
 	p := pages{past}
 	return frame.Section{
 		Name: "topics", Files: files, Nav: []frame.Link{{Text: "Topics", URL: "topics"}},

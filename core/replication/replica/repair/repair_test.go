@@ -14,10 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/adminapi"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
@@ -75,7 +75,7 @@ func newNodes(t *testing.T, pace Pace) []*node {
 
 func (n *node) start() {
 	logger := slog.New(slog.DiscardHandler)
-	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data", Aside: aside.New(n.fs, "/data", logger)}, n, logger, nil)
+	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data", Aside: quarantine.New(n.fs, "/data", logger)}, n, logger, nil)
 	var err error
 	n.log, err = log.Open("/data/t-0", log.DefaultConfig(), logger, log.WithFS(flakyDisk{n.fs, &n.unreadable}), log.WithWatcher(n), log.WithTolerance(log.Tolerance{}))
 	must.NoError(n.t, err)
@@ -104,7 +104,7 @@ func (n *node) SetAside(_, _ string) error {
 }
 
 func (n *node) LinkAside(file, reason string) error {
-	_, err := aside.New(n.fs, "/data", slog.New(slog.DiscardHandler)).LinkFile(aside.Origin{Topic: "t"}, reason, file)
+	_, err := quarantine.New(n.fs, "/data", slog.New(slog.DiscardHandler)).LinkFile(quarantine.Origin{Topic: "t"}, reason, file)
 	return err
 }
 

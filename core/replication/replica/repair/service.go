@@ -18,10 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
 // ID identifies a partition.
@@ -88,7 +88,7 @@ type Config struct {
 	BrokerID int32
 	FS       disk.FS
 	DataDir  string
-	Aside    *aside.Store
+	Aside    *quarantine.Store
 	Files    *filecache.Cache // may be nil
 }
 

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -70,7 +70,7 @@ func (k *spareKeeper) run(ctx context.Context) {
 }
 
 // attend takes the next step for a spare if it is due, and returns the time until the one after it.
-func (k *spareKeeper) attend(ctx context.Context, s aside.Spare) time.Duration {
+func (k *spareKeeper) attend(ctx context.Context, s quarantine.Spare) time.Duration {
 	q := k.inquiries[s.Name]
 	if q == nil {
 		q = &inquiry{broker: -1}
@@ -99,7 +99,7 @@ func (k *spareKeeper) attend(ctx context.Context, s aside.Spare) time.Duration {
 }
 
 // inquire lets a replica check some more of its log. After a failure, it starts again with the next one.
-func (k *spareKeeper) inquire(ctx context.Context, s aside.Spare, q *inquiry) (needless bool, err error) {
+func (k *spareKeeper) inquire(ctx context.Context, s quarantine.Spare, q *inquiry) (needless bool, err error) {
 	id := ID{s.TopicID, s.Partition}
 	inSync, deleted := k.broker.InSync(id)
 	switch {
@@ -134,7 +134,7 @@ func (k *spareKeeper) inquire(ctx context.Context, s aside.Spare, q *inquiry) (n
 }
 
 // hasRecords reports whether a spare has an intact record among the offsets [from, to).
-func (k *spareKeeper) hasRecords(s aside.Spare, from, to int64) (bool, error) {
+func (k *spareKeeper) hasRecords(s quarantine.Spare, from, to int64) (bool, error) {
 	if err := k.serve(s); err != nil {
 		return false, err
 	}
@@ -157,7 +157,7 @@ func (k *spareKeeper) hasRecords(s aside.Spare, from, to int64) (bool, error) {
 	return false, nil
 }
 
-func (k *spareKeeper) retain(s aside.Spare, reason string) error {
+func (k *spareKeeper) retain(s quarantine.Spare, reason string) error {
 	err := k.cfg.Aside.Retain(s, reason)
 	if err == nil {
 		k.forget(s.Name)
@@ -166,7 +166,7 @@ func (k *spareKeeper) retain(s aside.Spare, reason string) error {
 }
 
 // serve opens a spare for repairs to read.
-func (k *spareKeeper) serve(s aside.Spare) error {
+func (k *spareKeeper) serve(s quarantine.Spare) error {
 	if _, ok := k.replica(s.Name); ok {
 		return nil
 	}
@@ -191,7 +191,7 @@ func (k *spareKeeper) replica(name string) (Replica, bool) {
 	return r, ok
 }
 
-func (k *spareKeeper) remove(s aside.Spare) {
+func (k *spareKeeper) remove(s quarantine.Spare) {
 	k.forget(s.Name)
 	k.log.Info("deleting a replica that was moved away", "topic", s.Topic, "partition", s.Partition)
 	if err := k.cfg.Aside.RemoveSpare(s); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -200,7 +200,7 @@ func (k *spareKeeper) remove(s aside.Spare) {
 }
 
 // forgetExcept ends the inquiries about all other spares, such as those that an operator has removed.
-func (k *spareKeeper) forgetExcept(spares []aside.Spare) {
+func (k *spareKeeper) forgetExcept(spares []quarantine.Spare) {
 	gone := maps.Clone(k.inquiries)
 	for _, s := range spares {
 		delete(gone, s.Name)

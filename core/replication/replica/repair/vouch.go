@@ -29,7 +29,7 @@ type VouchRequest struct {
 	ID        ID
 	From, To  int64
 	Committed int64 // the spare's high watermark
-	Epoch     int32 // see aside.Spare.LeaderEpoch
+	Epoch     int32 // see quarantine.Spare.LeaderEpoch
 	Broker    int32
 	Spare     string
 }

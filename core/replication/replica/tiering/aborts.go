@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/log/producer"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -24,7 +24,7 @@ type aborts struct {
 	reversed []producer.AbortedTransaction
 }
 
-func producersOf(t *tier.Trailer, now time.Time) (*producer.State, error) {
+func producersOf(t *remotelog.Trailer, now time.Time) (*producer.State, error) {
 	state := producer.NewState(producer.Limits{Expiry: never, Max: math.MaxInt})
 	if err := state.Load(t.Producers, now); err != nil {
 		return nil, fmt.Errorf("read the producers of %s: %w", t.Name, err)
@@ -32,7 +32,7 @@ func producersOf(t *tier.Trailer, now time.Time) (*producer.State, error) {
 	return state, nil
 }
 
-func abortsAt(head *tier.Trailer, leaderEpoch int32, now time.Time) (*aborts, error) {
+func abortsAt(head *remotelog.Trailer, leaderEpoch int32, now time.Time) (*aborts, error) {
 	a := &aborts{end: head.End}
 	if len(producer.OpenIn(head.Producers)) == 0 {
 		return a, nil
@@ -77,7 +77,7 @@ func (a *aborts) count() int64 {
 }
 
 // applyTo adds these aborts to a trailer, and removes those whose markers were in the lost part of the log.
-func (a *aborts) applyTo(t *tier.Trailer) {
+func (a *aborts) applyTo(t *remotelog.Trailer) {
 	t.Aborted = slices.DeleteFunc(slices.Clone(t.Aborted), func(x producer.AbortedTransaction) bool { return x.Last >= a.end })
 	t.Aborted = append(t.Aborted, a.in(t.Base, t.End)...)
 	slices.SortFunc(t.Aborted, byMarker)
@@ -85,7 +85,7 @@ func (a *aborts) applyTo(t *tier.Trailer) {
 
 // reverse returns a source with the markers of the reversed transactions replaced. A consumer skips a producer's
 // records until it meets an abort marker.
-func (a *aborts) reverse(source tier.Source) tier.Source {
+func (a *aborts) reverse(source remotelog.Source) remotelog.Source {
 	return func(from int64) (block []byte, _ error) {
 		batches, err := source(from)
 		if err != nil || len(a.reversed) == 0 {
@@ -108,7 +108,7 @@ func (a *aborts) reverse(source tier.Source) tier.Source {
 }
 
 // after returns a source that ends with the markers.
-func (a *aborts) after(source tier.Source) tier.Source {
+func (a *aborts) after(source remotelog.Source) remotelog.Source {
 	return func(from int64) ([]byte, error) {
 		batches, err := source(from)
 		if err == nil && len(batches) == 0 && from <= a.end {

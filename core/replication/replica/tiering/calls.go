@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -63,15 +63,15 @@ func (s *Service) Suspect(_ context.Context, req SuspectRequest) (none struct{},
 type UploadRequest struct {
 	metadata.TierKey
 	From, Birth int64
-	Name        tier.Name
+	Name        remotelog.Name
 	Mark        string // an object in the leader's store
 }
 
 // Upload answers UploadCall with the new chunk, or with a zero Entry if the replica has none of the offsets.
-func (s *Service) Upload(ctx context.Context, req UploadRequest) (tier.Entry, error) {
+func (s *Service) Upload(ctx context.Context, req UploadRequest) (remotelog.Entry, error) {
 	t := s.task(req.TierKey)
 	if t == nil {
-		return tier.Entry{}, errNotCurrent
+		return remotelog.Entry{}, errNotCurrent
 	}
 	e, err := t.uploadAgain(ctx, req)
 	if err != nil {

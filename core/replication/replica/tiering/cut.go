@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -98,7 +98,7 @@ func (f *cutFinder) search(ctx context.Context) (*cut, error) {
 	for i, k := range keys {
 		cuts[i] = cut{horizon, map[int64]int64{}}
 		g.Go(func() error {
-			if err := f.survey(ctx, &partition{shared: f.shared, folder: tier.Folder(k.Topic, k.Partition)}, &cuts[i]); !isLost(err) {
+			if err := f.survey(ctx, &partition{shared: f.shared, folder: remotelog.Folder(k.Topic, k.Partition)}, &cuts[i]); !isLost(err) {
 				return err
 			}
 			return nil // its leader reports the loss
@@ -128,10 +128,10 @@ func (f *cutFinder) survey(ctx context.Context, p *partition, c *cut) error {
 			c.open[x.ID] = min(c.until, uploaded.UnixMilli()) - f.longestLag().Milliseconds() // it was decided after the chunk's last record
 		}
 	}
-	var recent []tier.Entry
-	load := func(ref tier.Ref) (*tier.Trailer, error) { return p.loadTrailer(ctx, ref) }
-	chain := tier.Chain{Folder: p.folder, Start: head.Start, Head: head.Ref, Catalog: head}
-	for e, err := range chain.Walk(load, func(e tier.Entry) bool { return e.MaxTime > c.earliest() }) {
+	var recent []remotelog.Entry
+	load := func(ref remotelog.Ref) (*remotelog.Trailer, error) { return p.loadTrailer(ctx, ref) }
+	chain := remotelog.Chain{Folder: p.folder, Start: head.Start, Head: head.Ref, Catalog: head}
+	for e, err := range chain.Walk(load, func(e remotelog.Entry) bool { return e.MaxTime > c.earliest() }) {
 		if err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func (f *cutFinder) survey(ctx context.Context, p *partition, c *cut) error {
 }
 
 // newest returns the trailer of the restored era's last readable chunk, or nil.
-func (f *cutFinder) newest(ctx context.Context, p *partition) (_ *tier.Trailer, uploaded time.Time, _ error) {
+func (f *cutFinder) newest(ctx context.Context, p *partition) (_ *remotelog.Trailer, uploaded time.Time, _ error) {
 	chunks, err := p.list(ctx, math.MaxInt64)
 	if err != nil {
 		return nil, uploaded, err
@@ -154,7 +154,7 @@ func (f *cutFinder) newest(ctx context.Context, p *partition) (_ *tier.Trailer, 
 	chunks = slices.DeleteFunc(chunks, func(c listed) bool { return !f.isRestored(c.Era, f.era) })
 	slices.SortFunc(chunks, newerFirst)
 	for _, c := range chunks {
-		head, err := retryDamaged(func() (*tier.Trailer, error) { return tier.LoadListed(ctx, f.Store, c.object) })
+		head, err := retryDamaged(func() (*remotelog.Trailer, error) { return remotelog.LoadListed(ctx, f.Store, c.object) })
 		if !isLost(err) {
 			return head, c.object.Modified, err
 		}
@@ -167,7 +167,7 @@ func newerFirst(a, b listed) int {
 }
 
 // extendCut advances a cut to the markers in a chunk. It reads backwards, so that it can skip most blocks.
-func (p *partition) extendCut(ctx context.Context, e tier.Entry, c *cut) error {
+func (p *partition) extendCut(ctx context.Context, e remotelog.Entry, c *cut) error {
 	if e.MaxTime <= c.earliest() {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/producer"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -90,14 +90,14 @@ func (r *rig) putBatches(key metadata.TierKey, batches []record.Batch) {
 	if len(batches) == 0 {
 		return
 	}
-	p, state := partition{shared: r.service.shared, folder: tier.Folder(key.Topic, key.Partition)}, producer.NewState(producer.Limits{Max: 10, Expiry: never})
+	p, state := partition{shared: r.service.shared, folder: remotelog.Folder(key.Topic, key.Partition)}, producer.NewState(producer.Limits{Max: 10, Expiry: never})
 	for _, b := range batches {
 		_, _, err := state.Apply(b, time.Now())
 		must.NoError(r.t, err)
 	}
-	t := p.newTrailer(tier.Name{End: int64(len(batches)), Version: 2, Era: firstEra, Random: 1}, 0, 0)
+	t := p.newTrailer(remotelog.Name{End: int64(len(batches)), Version: 2, Era: firstEra, Random: 1}, 0, 0)
 	t.Producers = state.Snapshot()
-	must.NoError(r.t, tier.Upload(r.t.Context(), r.store, t, func(from int64) ([]byte, error) {
+	must.NoError(r.t, remotelog.Upload(r.t.Context(), r.store, t, func(from int64) ([]byte, error) {
 		if from == t.End {
 			return nil, nil
 		}

@@ -3,7 +3,7 @@ package tiering
 import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // expirer applies retention.ms and retention.bytes to both tiers. It remembers the oldest chunk, so that it reads the
@@ -16,13 +16,13 @@ type expirer struct {
 
 // datedChunk is a chunk with a time that does not depend on its own timestamps.
 type datedChunk struct {
-	tier.Entry
+	remotelog.Entry
 	written int64 // see log.Stretch.Written
 }
 
 // dateChunk dates a chunk by the present, or by the next chunk if its own timestamp is from the future. It keeps an earlier date
 // of the same chunk.
-func (t *turn) dateChunk(e tier.Entry, before datedChunk) (datedChunk, error) {
+func (t *turn) dateChunk(e remotelog.Entry, before datedChunk) (datedChunk, error) {
 	dated := datedChunk{e, t.date.UnixMilli()}
 	if before.Entry == e {
 		dated.written = before.written
@@ -30,7 +30,7 @@ func (t *turn) dateChunk(e tier.Entry, before datedChunk) (datedChunk, error) {
 	if !log.IsFuture(e.Newest, t.date) || e.End >= t.pointer.End {
 		return dated, nil
 	}
-	next, err := t.Chain(&t.pointer).First(t.load, func(later tier.Entry) bool { return later.End > e.End })
+	next, err := t.Chain(&t.pointer).First(t.load, func(later remotelog.Entry) bool { return later.End > e.End })
 	if err != nil {
 		return datedChunk{}, err
 	}
@@ -46,7 +46,7 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 		*x = expirer{}
 		return t.expireTail(tail), nil
 	}
-	known := x.oldest.Entry != tier.Entry{} && x.start == p.Start && x.epoch == t.replica.LeaderEpoch
+	known := x.oldest.Entry != remotelog.Entry{} && x.start == p.Start && x.epoch == t.replica.LeaderEpoch
 	if known && !t.expired(x.oldest.Newest, p.Bytes+local-x.oldest.Bytes) {
 		return nil, nil
 	}
@@ -58,7 +58,7 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 		return nil, err
 	}
 	start := p.Start
-	keeps := func(e tier.Entry) bool {
+	keeps := func(e remotelog.Entry) bool {
 		if e.Base < p.Start && e.Bytes != e.DataBytes { // bytes does not include all of this page
 			return true
 		}

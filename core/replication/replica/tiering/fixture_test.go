@@ -15,19 +15,19 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
 
 // countingStore counts requests as S3 would.
 type countingStore struct {
-	bucket.Memory
+	objectstore.Memory
 	writes, reads, lists, deletes atomic.Int64
-	hazard                        bucket.Hazard
+	hazard                        objectstore.Hazard
 	abortedBefore                 time.Time // of the last call of AbortUploads
 	hangsOn                       string    // reads of this object get no answer
 }
@@ -37,7 +37,7 @@ func (s *countingStore) AbortUploads(_ context.Context, _ string, before time.Ti
 	return nil
 }
 
-func (s *countingStore) Hazard(context.Context) (bucket.Hazard, bool) { return s.hazard, true }
+func (s *countingStore) Hazard(context.Context) (objectstore.Hazard, bool) { return s.hazard, true }
 
 func (s *countingStore) Put(ctx context.Context, name string, body io.Reader) error {
 	s.writes.Add(1)
@@ -58,8 +58,8 @@ func (s *countingStore) Delete(ctx context.Context, name string) error {
 }
 
 // List has shorter pages than S3, so that a test needs fewer objects.
-func (s *countingStore) List(_ context.Context, folder string) iter.Seq2[bucket.Object, error] {
-	return func(yield func(bucket.Object, error) bool) {
+func (s *countingStore) List(_ context.Context, folder string) iter.Seq2[objectstore.Object, error] {
+	return func(yield func(objectstore.Object, error) bool) {
 		for i, o := range s.Objects(folder) {
 			if i%sortedAfter == 0 {
 				s.lists.Add(1)
@@ -124,9 +124,9 @@ func (r *rig) start() {
 	go r.service.shared.reader.Run(r.t.Context())
 }
 
-func (r *rig) Current() *metadata.Image { return r.image.Load() }
-func (r *rig) pointer() *metadata.Tier  { return r.Current().Tier(testKey.Topic, 0) }
-func (r *rig) objects() []bucket.Object { return r.store.Objects(r.task.folder) }
+func (r *rig) Current() *metadata.Image      { return r.image.Load() }
+func (r *rig) pointer() *metadata.Tier       { return r.Current().Tier(testKey.Topic, 0) }
+func (r *rig) objects() []objectstore.Object { return r.store.Objects(r.task.folder) }
 
 func (r *rig) commit(records ...metadata.Record) {
 	old := r.apply(records...)
@@ -252,14 +252,14 @@ func (r *rig) read() string {
 func (r *rig) readAt(offset int64) byte {
 	p, ready := r.pointer(), make(signal, 1)
 	local, err := r.log.Read(offset, r.log.End(), 1, true)
-	x := &tier.Excerpt{Batches: local, Release: func() {}}
+	x := &remotelog.Excerpt{Batches: local, Release: func() {}}
 	if offset < r.log.Start() {
 		if p.Off || offset < p.Start {
 			return '-'
 		}
-		for ready.Downloaded(); len(ready) > 0 || errors.Is(err, tier.ErrPending); {
+		for ready.Downloaded(); len(ready) > 0 || errors.Is(err, remotelog.ErrPending); {
 			<-ready
-			x, err = r.task.reader.Read(r.task.Chain(p), tier.Query{From: offset, UpTo: offset + 1, MinOne: true}, ready)
+			x, err = r.task.reader.Read(r.task.Chain(p), remotelog.Query{From: offset, UpTo: offset + 1, MinOne: true}, ready)
 		}
 	}
 	if err != nil {
@@ -318,6 +318,6 @@ func (r *rig) upload(batches string) {
 }
 
 // plant stores an object with a chunk's name, which no catalog lists.
-func (r *rig) plant(name tier.Name) {
+func (r *rig) plant(name remotelog.Name) {
 	must.NoError(r.t, r.store.Put(r.t.Context(), r.task.folder+name.String(), bytes.NewReader([]byte{0})))
 }

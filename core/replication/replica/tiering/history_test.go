@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -20,7 +20,7 @@ func (r *rig) historyOf(chunks string, start, end, deleted int64) *history {
 	for i, c := range chunks {
 		l := line{Base: int64(2 * i), End: int64(2*i + 2), Bytes: 100}
 		if c == '!' {
-			l.lost = bucket.ErrNotFound
+			l.lost = objectstore.ErrNotFound
 		}
 		h.lines = append(h.lines, l)
 	}
@@ -106,7 +106,7 @@ func TestHistoryIsAdoptedOnlyWithAWholeCatalog(t *testing.T) {
 			r.upload(".....")
 			ctx, before := r.t.Context(), r.pointer()
 			h := history{turn: r.task.begin(ctx)}
-			head, err := h.loadTrailer(ctx, tier.Ref(before.Chunk))
+			head, err := h.loadTrailer(ctx, remotelog.Ref(before.Chunk))
 			must.NoError(r.t, err)
 			h.lines = []line{{Entry: head.Chunks[0]}, {Entry: head.Chunks[1]}, {Entry: head.Entry}}
 			head.Start, head.Chunks = head.Base, nil

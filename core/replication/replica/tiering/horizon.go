@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // A mark's content is its broker's horizon, in milliseconds.
@@ -107,7 +107,7 @@ func (s *Service) announceUploads(ctx context.Context) {
 }
 
 // lastHorizon returns the earliest horizon of the brokers that ran when a restored era ended. The marks under
-// bucket.ClaimPrefix have none.
+// objectstore.ClaimPrefix have none.
 func (s *shared) lastHorizon(ctx context.Context, era int64) (millis int64, ok bool, _ error) {
 	marks, err := s.listMarks(ctx)
 	if err != nil {
@@ -133,7 +133,7 @@ func (s *shared) lastHorizon(ctx context.Context, era int64) (millis int64, ok b
 }
 
 func (s *shared) readHorizon(ctx context.Context, object string) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, tier.Patience(0))
+	ctx, cancel := context.WithTimeout(ctx, remotelog.Patience(0))
 	defer cancel()
 	digits := make([]byte, horizonDigits)
 	if err := s.Store.ReadAt(ctx, object, digits, 0); err != nil {
@@ -141,7 +141,7 @@ func (s *shared) readHorizon(ctx context.Context, object string) (int64, error) 
 	}
 	horizon, err := strconv.ParseInt(string(digits), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("read %s: %w: %w", object, tier.ErrDamaged, err)
+		return 0, fmt.Errorf("read %s: %w: %w", object, remotelog.ErrDamaged, err)
 	}
 	return horizon, nil
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log/producer"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -95,7 +95,7 @@ func (k *keeper) storeLacksLog(ctx context.Context, r Replica) bool {
 	return err != nil && (r.Leads || stored == from || ctx.Err() == nil)
 }
 
-func isFromBeforeRestore(head *tier.Trailer, p *metadata.Tier) bool {
+func isFromBeforeRestore(head *remotelog.Trailer, p *metadata.Tier) bool {
 	return eraOf(head.Name) != p.Era && len(producer.OpenIn(head.Producers)) == 0
 }
 
@@ -119,7 +119,7 @@ func (k *keeper) producers(ctx context.Context, r Replica) ([]byte, error) {
 	if r.Pointer.Start == r.Pointer.End {
 		return nil, nil // their records are deleted
 	}
-	t, err := k.loadTrailer(ctx, tier.Ref(r.Pointer.Chunk))
+	t, err := k.loadTrailer(ctx, remotelog.Ref(r.Pointer.Chunk))
 	switch {
 	case err == nil && r.Leads && isFromBeforeRestore(t, r.Pointer):
 		return nil, nil // their epochs may be ahead of the restored coordinator's, and would fence its producers

@@ -10,13 +10,13 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log/producer"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
 // endsAtBackup reports whether the log comes from a backup, and so ends at the same moment as the other partitions and the
 // coordinators. It is false on an empty disk and after the loss of most nodes, when the store has all that is left.
-func (t *turn) endsAtBackup(head *tier.Trailer) bool {
+func (t *turn) endsAtBackup(head *remotelog.Trailer) bool {
 	return head.Birth >= t.birth && t.replica.Log.End() >= t.pointer.End && !t.isSurvivor()
 }
 
@@ -36,7 +36,7 @@ func (t *turn) isSurvivor() bool {
 
 // transactionLimit returns how far the pointer may move without including a transaction from after the backup. Such a
 // transaction is unsafe: its other partitions may not have uploaded their part, and its consumer offsets are gone.
-func (h *history) transactionLimit(ctx context.Context, head *tier.Trailer) (int64, error) {
+func (h *history) transactionLimit(ctx context.Context, head *remotelog.Trailer) (int64, error) {
 	const none = int64(math.MaxInt64)
 	if !h.endsAtBackup(head) {
 		return none, nil
@@ -64,7 +64,7 @@ func (h *history) transactionLimit(ctx context.Context, head *tier.Trailer) (int
 
 // hasTransaction reports whether a chunk has a transactional batch at or after from. It skips the download if the trailer
 // shows that no producer has used transactions.
-func (t *turn) hasTransaction(ctx context.Context, e tier.Entry, from int64) (bool, error) {
+func (t *turn) hasTransaction(ctx context.Context, e remotelog.Entry, from int64) (bool, error) {
 	trailer, err := t.loadTrailer(ctx, e.Ref)
 	if err != nil {
 		return false, err
@@ -83,7 +83,7 @@ func (t *turn) hasTransaction(ctx context.Context, e tier.Entry, from int64) (bo
 }
 
 // transactionalIn returns the producers at a chunk's end that have used transactions.
-func transactionalIn(t *tier.Trailer, now time.Time) ([]producer.Info, error) {
+func transactionalIn(t *remotelog.Trailer, now time.Time) ([]producer.Info, error) {
 	if len(t.Producers) == 0 {
 		return nil, nil
 	}
@@ -96,7 +96,7 @@ func transactionalIn(t *tier.Trailer, now time.Time) ([]producer.Info, error) {
 
 // beyondCut returns the committed transactions that must be aborted because they may be incomplete in other partitions. It
 // applies only if a restore has found this partition on no disk.
-func (h *history) beyondCut(ctx context.Context, head *tier.Trailer) ([]producer.AbortedTransaction, error) {
+func (h *history) beyondCut(ctx context.Context, head *remotelog.Trailer) ([]producer.AbortedTransaction, error) {
 	producers, err := transactionalIn(head, h.now)
 	if len(producers) == 0 || head.Birth >= h.birth || !h.restored() {
 		return nil, err
@@ -132,7 +132,7 @@ type commitScan struct {
 }
 
 // resume lets the scan begin after a chunk.
-func (s *commitScan) resume(t *tier.Trailer, now time.Time) error {
+func (s *commitScan) resume(t *remotelog.Trailer, now time.Time) error {
 	producers, err := transactionalIn(t, now)
 	for _, p := range producers {
 		if p.CurrentTxnFirst >= 0 {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // leader moves a partition's pointer while this broker leads it. Each step moves it at most once, and the image that
@@ -45,7 +45,7 @@ func (l *leader) step(ctx context.Context) (wait time.Duration) {
 	if isLost(err) {
 		l.losses.retry(damagedChunk(err))
 	}
-	if t.attempt != (tier.Name{}) {
+	if t.attempt != (remotelog.Name{}) {
 		l.sweeper.noteFailed(t.attempt)
 	}
 	if !errors.Is(err, errOutdated) && t.check() == nil && ctx.Err() == nil {

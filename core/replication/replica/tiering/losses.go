@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/adminapi"
 )
 
@@ -33,7 +33,7 @@ type losses struct {
 
 type detour struct {
 	head    metadata.TierChunk
-	catalog *tier.Trailer
+	catalog *remotelog.Trailer
 }
 
 // A loss is offsets that the store lacks.
@@ -45,7 +45,7 @@ type loss struct {
 
 // damagedChunk returns the name of the chunk that an error reports as damaged, or "".
 func damagedChunk(err error) string {
-	if d, ok := errors.AsType[*tier.DamageError](err); ok {
+	if d, ok := errors.AsType[*remotelog.DamageError](err); ok {
 		return path.Base(d.Object)
 	}
 	return ""

@@ -9,31 +9,31 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
 // listed is a chunk in a listing.
 type listed struct {
-	tier.Name
-	object bucket.Object
+	remotelog.Name
+	object objectstore.Object
 }
 
 // eachChunk calls f for the chunks below a folder. It ignores all other objects, so they are never deleted.
 func (s *shared) eachChunk(ctx context.Context, folder string, f func(listed) (more bool)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stalled := time.AfterFunc(tier.Patience(0), cancel)
+	stalled := time.AfterFunc(remotelog.Patience(0), cancel)
 	defer stalled.Stop()
 	for o, err := range s.Store.List(ctx, folder) {
 		if err != nil {
 			return err
 		}
-		if name, ok := tier.ParseName(path.Base(o.Name)); ok && !f(listed{name, o}) {
+		if name, ok := remotelog.ParseName(path.Base(o.Name)); ok && !f(listed{name, o}) {
 			return nil
 		}
-		stalled.Reset(tier.Patience(0))
+		stalled.Reset(remotelog.Patience(0))
 	}
 	return ctx.Err()
 }
@@ -59,7 +59,7 @@ func (p *partition) list(ctx context.Context, upTo int64) (all []listed, err err
 func (s *shared) deleteAll(ctx context.Context, chunks []listed) error {
 	slices.SortFunc(chunks, byEnd)
 	for _, c := range chunks {
-		limited, cancel := context.WithTimeout(ctx, tier.Patience(0))
+		limited, cancel := context.WithTimeout(ctx, remotelog.Patience(0))
 		err := s.Store.Delete(limited, c.object.Name)
 		cancel()
 		if err != nil {
@@ -72,14 +72,14 @@ func (s *shared) deleteAll(ctx context.Context, chunks []listed) error {
 func byEnd(a, b listed) int { return cmp.Compare(a.End, b.End) }
 
 func (s *shared) abortUploads(ctx context.Context, folder string, before time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, tier.Patience(0))
+	ctx, cancel := context.WithTimeout(ctx, remotelog.Patience(0))
 	defer cancel()
 	return s.Store.AbortUploads(ctx, folder, before)
 }
 
 // isLost reports whether err means that an object is missing or damaged, as opposed to the store being unavailable.
 func isLost(err error) bool {
-	return errors.Is(err, bucket.ErrNotFound) || errors.Is(err, tier.ErrDamaged)
+	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, remotelog.ErrDamaged)
 }
 
 // damagedAfter is the number of consecutive damaged downloads after which the object itself counts as damaged.
@@ -88,19 +88,19 @@ const damagedAfter = 16
 // retryDamaged repeats a download whose result is damaged, because the damage may have happened in transit.
 func retryDamaged[T any](download func() (T, error)) (result T, err error) {
 	for range damagedAfter {
-		if result, err = download(); !errors.Is(err, tier.ErrDamaged) {
+		if result, err = download(); !errors.Is(err, remotelog.ErrDamaged) {
 			break
 		}
 	}
 	return result, err
 }
 
-func (p *partition) loadTrailer(ctx context.Context, ref tier.Ref) (*tier.Trailer, error) {
-	return retryDamaged(func() (*tier.Trailer, error) { return tier.Load(ctx, p.Store, p.folder, ref) })
+func (p *partition) loadTrailer(ctx context.Context, ref remotelog.Ref) (*remotelog.Trailer, error) {
+	return retryDamaged(func() (*remotelog.Trailer, error) { return remotelog.Load(ctx, p.Store, p.folder, ref) })
 }
 
 // batchesOf returns a chunk's batches before an offset.
-func (s *shared) batchesOf(ctx context.Context, t *tier.Trailer, end int64) tier.Source {
+func (s *shared) batchesOf(ctx context.Context, t *remotelog.Trailer, end int64) remotelog.Source {
 	return func(from int64) ([]byte, error) {
 		return retryDamaged(func() ([]byte, error) {
 			batches, _, err := t.Download(ctx, s.Store, from, end, 0)
@@ -110,7 +110,7 @@ func (s *shared) batchesOf(ctx context.Context, t *tier.Trailer, end int64) tier
 }
 
 // batchesIn yields a chunk's batches among the offsets [from, end). An error ends the sequence.
-func (s *shared) batchesIn(ctx context.Context, t *tier.Trailer, from, end int64) iter.Seq2[record.Batch, error] {
+func (s *shared) batchesIn(ctx context.Context, t *remotelog.Trailer, from, end int64) iter.Seq2[record.Batch, error] {
 	return func(yield func(record.Batch, error) bool) {
 		for source := s.batchesOf(ctx, t, end); ; {
 			batches, err := source(from)
@@ -131,10 +131,10 @@ func (s *shared) batchesIn(ctx context.Context, t *tier.Trailer, from, end int64
 }
 
 // verifyBatches reads a chunk's batches among the offsets [from, end).
-func (s *shared) verifyBatches(ctx context.Context, t *tier.Trailer, from, end int64) (err error) {
+func (s *shared) verifyBatches(ctx context.Context, t *remotelog.Trailer, from, end int64) (err error) {
 	for from < end && err == nil {
 		from, err = retryDamaged(func() (int64, error) {
-			_, next, err := t.Download(ctx, s.Store, from, end, bucket.PartBytes)
+			_, next, err := t.Download(ctx, s.Store, from, end, objectstore.PartBytes)
 			return next, err
 		})
 	}

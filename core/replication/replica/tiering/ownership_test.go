@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -286,7 +286,7 @@ func TestWhichNeighboursAreRunning(t *testing.T) {
 func TestChunkAsOldAsACopyIsShared(t *testing.T) {
 	may := rights{sharedUntil: 10}
 	for written, want := range map[int64]bool{9: true, 10: true, 11: false} {
-		if got := may.isShared(listed{object: bucket.Object{Modified: time.Unix(0, written)}}); got != want {
+		if got := may.isShared(listed{object: objectstore.Object{Modified: time.Unix(0, written)}}); got != want {
 			t.Errorf("written at %d: got %t, want %t", written, got, want)
 		}
 	}
@@ -363,7 +363,7 @@ func TestEveryFolderIsSearchedForSignsOfACopy(t *testing.T) {
 		r.upload("..")
 		r.commit(metadata.PartitionRecord{TopicID: testKey.Topic, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
 			metadata.TierRecord{Topic: testKey.Topic, Partition: 1, Tier: *r.pointer()})
-		must.NoError(r.t, r.store.Put(r.t.Context(), tier.Folder(testKey.Topic, 1)+r.pointer().Chunk.Name, strings.NewReader("x")))
+		must.NoError(r.t, r.store.Put(r.t.Context(), remotelog.Folder(testKey.Topic, 1)+r.pointer().Chunk.Name, strings.NewReader("x")))
 		r.store.lists.Store(0)
 		if copied, err := r.service.shared.ownership.looksCopied(r.t.Context()); copied || err != nil || r.store.lists.Load() != 2 {
 			r.t.Errorf("got %t, %v after %d listings", copied, err, r.store.lists.Load())

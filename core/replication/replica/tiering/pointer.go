@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // EpochAt returns the leader epoch of a tiered offset, or -1 if the pointer does not know it.
@@ -76,7 +76,7 @@ func emptyAt(version, offset int64, epoch int32) metadata.Tier {
 }
 
 // pointerTo returns the pointer that has a chunk as its newest, without Bytes and Newest.
-func pointerTo(t *tier.Trailer, version int64) metadata.Tier {
+func pointerTo(t *remotelog.Trailer, version int64) metadata.Tier {
 	p := metadata.Tier{Version: version, Start: t.Start, End: t.End, Chunk: metadata.TierChunk(t.Ref)}
 	for _, e := range t.Epochs {
 		p.Epochs = append(p.Epochs, metadata.TierEpoch(e))
@@ -84,9 +84,9 @@ func pointerTo(t *tier.Trailer, version int64) metadata.Tier {
 	return trimmed(p)
 }
 
-func epochsOf(p *metadata.Tier) (epochs []tier.Epoch) {
+func epochsOf(p *metadata.Tier) (epochs []remotelog.Epoch) {
 	for _, e := range p.Epochs {
-		epochs = append(epochs, tier.Epoch(e))
+		epochs = append(epochs, remotelog.Epoch(e))
 	}
 	return epochs
 }

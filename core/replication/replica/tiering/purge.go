@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // maxPurged bounds the memory for one listing of a topic.
@@ -57,7 +57,7 @@ func (p *purger) delay(img *metadata.Image) time.Duration {
 
 // purge deletes a topic's objects as far as the rights allow. Once a listing finds none, it records that the topic is gone.
 func (p *purger) purge(ctx context.Context, topic metadata.UUID, may rights) (onlyInherited bool, err error) {
-	folder, inUse := tier.TopicFolder(topic), false
+	folder, inUse := remotelog.TopicFolder(topic), false
 	var garbage, others []listed
 	err = p.eachChunk(ctx, folder, func(c listed) bool {
 		inUse = inUse || may.inUse(c)

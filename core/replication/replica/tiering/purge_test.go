@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // The deleted topic has two chunks of this cluster.
@@ -29,7 +29,7 @@ func TestPurgeOfADeletedTopic(t *testing.T) {
 				r.commit(metadata.RegisterBrokerRecord{ID: 0, Epoch: 2, Incarnation: metadata.UUID{2}})
 			}
 			if tt.inherited {
-				r.plant(tier.Name{End: 1, Version: 1, Era: 7, Random: 1})
+				r.plant(remotelog.Name{End: 1, Version: 1, Era: 7, Random: 1})
 			}
 			if tt.permitted {
 				r.permit(r.service.shared.rightsIn(r.Current()).permission())

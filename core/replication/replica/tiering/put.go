@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // stallTime is how long an upload may make no progress. The store may be sending a buffered part meanwhile.
@@ -16,26 +16,26 @@ const stallTime = 2 * time.Minute
 
 var errStalled = fmt.Errorf("the store has taken no bytes for %s", stallTime)
 
-func (t *turn) newName(end, version int64) (tier.Name, error) {
+func (t *turn) newName(end, version int64) (remotelog.Name, error) {
 	era, err := t.ownership.uploadEra(t.img)
-	return tier.Name{End: end, LeaderEpoch: t.replica.LeaderEpoch, Version: version, Era: era, Random: rand.Uint64()}, err
+	return remotelog.Name{End: end, LeaderEpoch: t.replica.LeaderEpoch, Version: version, Era: era, Random: rand.Uint64()}, err
 }
 
 // newTrailer returns the trailer of a chunk that lists no others.
-func (p *partition) newTrailer(name tier.Name, base, birth int64) *tier.Trailer {
-	entry := tier.Entry{Name: name.String(), Base: base, End: name.End, Newest: p.Clock.Now().UnixMilli()}
-	return &tier.Trailer{Entry: entry, Folder: p.folder, Birth: birth, Start: base}
+func (p *partition) newTrailer(name remotelog.Name, base, birth int64) *remotelog.Trailer {
+	entry := remotelog.Entry{Name: name.String(), Base: base, End: name.End, Newest: p.Clock.Now().UnixMilli()}
+	return &remotelog.Trailer{Entry: entry, Folder: p.folder, Birth: birth, Start: base}
 }
 
 func noBatches(int64) ([]byte, error) { return nil, nil }
 
-// put is tier.Upload with a limit on stalls. After a failure it deletes the chunk, which may have been stored anyway.
-func (p *partition) put(ctx context.Context, trailer *tier.Trailer, source tier.Source) error {
+// put is remotelog.Upload with a limit on stalls. After a failure it deletes the chunk, which may have been stored anyway.
+func (p *partition) put(ctx context.Context, trailer *remotelog.Trailer, source remotelog.Source) error {
 	moving, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := time.AfterFunc(stallTime, func() { cancel(errStalled) })
 	defer stalled.Stop()
-	err := tier.Upload(moving, p.Store, trailer, func(from int64) ([]byte, error) {
+	err := remotelog.Upload(moving, p.Store, trailer, func(from int64) ([]byte, error) {
 		stalled.Reset(stallTime)
 		return source(from)
 	})
@@ -48,7 +48,7 @@ func (p *partition) put(ctx context.Context, trailer *tier.Trailer, source tier.
 
 // readBack checks that the store returns the trailer of a new chunk. It discards a chunk that is lost.
 func (p *partition) readBack(ctx context.Context, c metadata.TierChunk) error {
-	_, err := p.loadTrailer(ctx, tier.Ref(c))
+	_, err := p.loadTrailer(ctx, remotelog.Ref(c))
 	if isLost(err) {
 		p.discard(ctx, c.Name)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
-func entriesOf(lines []line) (entries []tier.Entry) {
+func entriesOf(lines []line) (entries []remotelog.Entry) {
 	for _, l := range lines {
 		entries = append(entries, l.Entry)
 	}
@@ -15,7 +15,7 @@ func entriesOf(lines []line) (entries []tier.Entry) {
 }
 
 // measure returns the Bytes and Newest of a pointer to some chunks.
-func measure(entries []tier.Entry) (size, newest int64) {
+func measure(entries []remotelog.Entry) (size, newest int64) {
 	for _, e := range entries {
 		size, newest = size+e.Bytes, max(newest, e.Newest)
 	}
@@ -24,7 +24,7 @@ func measure(entries []tier.Entry) (size, newest int64) {
 
 // rewriteHead returns p with another catalog. Objects never change, so it copies the last entry's chunk under a new name.
 // If aborts is set, the copy ends with their markers.
-func (t *turn) rewriteHead(ctx context.Context, p metadata.Tier, entries []tier.Entry, aborts *aborts) (metadata.Tier, error) {
+func (t *turn) rewriteHead(ctx context.Context, p metadata.Tier, entries []remotelog.Entry, aborts *aborts) (metadata.Tier, error) {
 	last, version := len(entries)-1, p.Version+2 // above that of the chunks that were written for this catalog
 	head, source, err := t.prepareCopy(ctx, entries[last], p.End+aborts.count(), version)
 	if err != nil {
@@ -44,7 +44,7 @@ func (t *turn) rewriteHead(ctx context.Context, p metadata.Tier, entries []tier.
 }
 
 // prepareCopy returns a trailer without a catalog, and the batches, for a copy of an entry's offsets.
-func (t *turn) prepareCopy(ctx context.Context, e tier.Entry, end, version int64) (*tier.Trailer, tier.Source, error) {
+func (t *turn) prepareCopy(ctx context.Context, e remotelog.Entry, end, version int64) (*remotelog.Trailer, remotelog.Source, error) {
 	name, err := t.newName(end, version)
 	if err != nil {
 		return nil, nil, err

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -157,14 +157,14 @@ func TestLaterChunksMustFitThePointer(t *testing.T) {
 // The restored pointer has era 7, and ends at offset 2.
 func TestAbsentChunksMayBeMissingOrDeleted(t *testing.T) {
 	for name, tt := range map[string]struct {
-		chunk   tier.Name
+		chunk   remotelog.Name
 		markEra int64
 		missing bool
 	}{
-		"a later chunk":       {tier.Name{Era: 7, End: 3}, 7, true},
-		"no later chunk":      {tier.Name{Era: 7, End: 2}, 7, false},
-		"one of another era":  {tier.Name{Era: 9, End: 3}, 7, false},
-		"no trace of the era": {tier.Name{Era: 9, End: 3}, 9, true},
+		"a later chunk":       {remotelog.Name{Era: 7, End: 3}, 7, true},
+		"no later chunk":      {remotelog.Name{Era: 7, End: 2}, 7, false},
+		"one of another era":  {remotelog.Name{Era: 9, End: 3}, 7, false},
+		"no trace of the era": {remotelog.Name{Era: 9, End: 3}, 9, true},
 	} {
 		v := &inventory{turn: &turn{pointer: metadata.Tier{Era: 7, End: 2}}, chunks: []listed{{Name: tt.chunk}}}
 		v.marks = []listedMark{{era: tt.markEra}}
@@ -227,12 +227,12 @@ func TestActivationAdoptsOnlyThePartitionsOwnChunks(t *testing.T) {
 
 // The restored pointer has era 7, and the log starts at offset 4. A rehearsal has era 9 and a higher leader epoch.
 func TestWhichChunkARestoreTriesFirst(t *testing.T) {
-	rehearsed := tier.Name{Era: 9, LeaderEpoch: 3, End: 6}
-	for name, tt := range map[string]struct{ first, second tier.Name }{
-		"its own era, inside the log":   {tier.Name{Era: 7, End: 5}, rehearsed},
-		"its own era, up to the log":    {tier.Name{Era: 7, End: 4}, rehearsed},
-		"its own era, short of the log": {rehearsed, tier.Name{Era: 7, End: 3}},
-		"a later leader":                {tier.Name{Era: 7, LeaderEpoch: 1, End: 5}, tier.Name{Era: 7, End: 6}},
+	rehearsed := remotelog.Name{Era: 9, LeaderEpoch: 3, End: 6}
+	for name, tt := range map[string]struct{ first, second remotelog.Name }{
+		"its own era, inside the log":   {remotelog.Name{Era: 7, End: 5}, rehearsed},
+		"its own era, up to the log":    {remotelog.Name{Era: 7, End: 4}, rehearsed},
+		"its own era, short of the log": {rehearsed, remotelog.Name{Era: 7, End: 3}},
+		"a later leader":                {remotelog.Name{Era: 7, LeaderEpoch: 1, End: 5}, remotelog.Name{Era: 7, End: 6}},
 	} {
 		run(t, name, func(r *rig) {
 			r.write("......")

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // localWorkers is how many replicas are restarted at a time.
@@ -30,7 +30,7 @@ type Broker struct {
 	Images    interface{ Current() *metadata.Image }
 	Cluster   Cluster
 	// Store is nil if the broker has none. It can then still follow tiered partitions, and serve their local records.
-	Store             bucket.Store
+	Store             objectstore.Store
 	RetentionInterval time.Duration
 	Clock             *clock.Cluster // nil means the machine's
 	Log               *slog.Logger
@@ -40,7 +40,7 @@ type Broker struct {
 type shared struct {
 	Broker
 	cfg       Config
-	reader    *tier.Reader
+	reader    *remotelog.Reader
 	commits   *committer
 	ownership *ownership
 	cuts      *cutFinder
@@ -61,8 +61,8 @@ type Service struct {
 
 // New returns a service without tasks. cfg must be valid.
 func New(cfg Config, b Broker) *Service {
-	b.Store = cmp.Or[bucket.Store](b.Store, noStore{})
-	s := &shared{Broker: b, cfg: cfg, reader: tier.NewReader(b.Store, cfg.CacheBytes, cfg.Readers), commits: newCommitter(b)}
+	b.Store = cmp.Or[objectstore.Store](b.Store, noStore{})
+	s := &shared{Broker: b, cfg: cfg, reader: remotelog.NewReader(b.Store, cfg.CacheBytes, cfg.Readers), commits: newCommitter(b)}
 	s.ownership = &ownership{shared: s}
 	s.ownership.job = job{lane: newLane(1), step: s.ownership.step}
 	s.cuts = &cutFinder{shared: s, busy: make(chan struct{}, 1)}
@@ -109,7 +109,7 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 
 // Add returns the task of a replica. It does nothing until Task.Changed is called.
 func (s *Service) Add(key metadata.TierKey, owner Owner, log *slog.Logger) *Task {
-	t := &Task{shared: s.shared, key: key, folder: tier.Folder(key.Topic, key.Partition), owner: owner, logger: log}
+	t := &Task{shared: s.shared, key: key, folder: remotelog.Folder(key.Topic, key.Partition), owner: owner, logger: log}
 	t.leader.partition, t.keeper.partition, t.trimmer.partition = &t.partition, &t.partition, &t.partition
 	t.leader.trimmer, t.trimmer.job = &t.trimmer, job{lane: s.trims, step: t.trimmer.step}
 	t.losses = &losses{wake: func() { t.remote.within(0) }}
@@ -148,6 +148,6 @@ func (noStore) ReadAt(context.Context, string, []byte, int64) error   { return e
 func (noStore) Delete(context.Context, string) error                  { return errNoStore }
 func (noStore) AbortUploads(context.Context, string, time.Time) error { return errNoStore }
 
-func (noStore) List(context.Context, string) iter.Seq2[bucket.Object, error] {
-	return func(yield func(bucket.Object, error) bool) { yield(bucket.Object{}, errNoStore) }
+func (noStore) List(context.Context, string) iter.Seq2[objectstore.Object, error] {
+	return func(yield func(objectstore.Object, error) bool) { yield(objectstore.Object{}, errNoStore) }
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // maxDeletions bounds one step, so that a shortened retention does not hold up the uploads.
@@ -24,8 +24,8 @@ type sweeper struct {
 	full        bool // the pending sweep looks beyond the log start
 	due         time.Time
 	listing     listing
-	failure     error       // of the last attempt
-	failed      []tier.Name // the latest uploads of this process that may not have been recorded
+	failure     error            // of the last attempt
+	failed      []remotelog.Name // the latest uploads of this process that may not have been recorded
 }
 
 // A sweepTrigger holds the values whose change may leave garbage, and therefore schedules a sweep.
@@ -46,7 +46,7 @@ type fullSweepTrigger struct {
 const maxFailed = 64
 
 // noteFailed schedules a sweep for a failed upload, which may have left an unused chunk.
-func (s *sweeper) noteFailed(name tier.Name) {
+func (s *sweeper) noteFailed(name remotelog.Name) {
 	s.failed = append(s.failed[max(0, len(s.failed)+1-maxFailed):], name)
 	s.suspect()
 }
@@ -147,13 +147,13 @@ func (t *turn) catalog(chunks []listed) (catalog, error) {
 			all.complete = false
 			t.losses.suspect(damagedChunk(err))
 		}
-		name, _ := tier.ParseName(e.Name)
+		name, _ := remotelog.ParseName(e.Name)
 		all.names[e.Name], all.firstVersion = true, min(all.firstVersion, name.Version)
 	}
 	return all, nil
 }
 
-func everything(tier.Entry) bool { return true }
+func everything(remotelog.Entry) bool { return true }
 
 type verdict int
 

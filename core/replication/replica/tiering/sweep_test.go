@@ -9,21 +9,21 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/bucket"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/test/must"
 )
 
 // The sweep was noted at log start 10. Now the start is 20, the version 8 and the leader epoch 3.
 func TestVerdicts(t *testing.T) {
 	now := &turn{pointer: metadata.Tier{Start: 20, Version: 8}, replica: Replica{LeaderEpoch: 3}}
-	chunk := func(end int64, epoch int32, version, era int64) tier.Name {
-		return tier.Name{End: end, LeaderEpoch: epoch, Version: version, Era: era}
+	chunk := func(end int64, epoch int32, version, era int64) remotelog.Name {
+		return remotelog.Name{End: end, LeaderEpoch: epoch, Version: version, Era: era}
 	}
 	recorded, failed := chunk(30, 2, 5, 1), chunk(35, 3, 7, 1)
-	s := sweeper{pending: &metadata.Tier{Start: 10}, failed: []tier.Name{failed}}
+	s := sweeper{pending: &metadata.Tier{Start: 10}, failed: []remotelog.Name{failed}}
 	for name, tt := range map[string]struct {
-		chunk               tier.Name
+		chunk               remotelog.Name
 		allowed, incomplete bool
 		want                verdict
 	}{
@@ -43,7 +43,7 @@ func TestVerdicts(t *testing.T) {
 		"of a later restore":            {chunk: chunk(10, 99, 2, 2), allowed: true, want: needed},
 	} {
 		all := catalog{map[string]bool{recorded.String(): true}, 5, !tt.incomplete}
-		if got := s.judge(now, listed{tt.chunk, bucket.Object{Name: tt.chunk.String()}}, all, rights{era: 1, inherited: tt.allowed}); got != tt.want {
+		if got := s.judge(now, listed{tt.chunk, objectstore.Object{Name: tt.chunk.String()}}, all, rights{era: 1, inherited: tt.allowed}); got != tt.want {
 			t.Errorf("%s: got verdict %d, want %d", name, got, tt.want)
 		}
 	}
@@ -63,7 +63,7 @@ func TestRetentionAndTurningOff(t *testing.T) {
 		"retention.ms":    {func(r *rig) { r.policy.RetentionMillis = 1 }, "--------", 8, 0},
 		"turned off":      {off, "--......", 2, 0},
 		"a lifecycle rule": {func(r *rig) {
-			r.policy.LocalRetentionBytes, r.store.hazard = 0, bucket.Hazard{After: time.Hour}
+			r.policy.LocalRetentionBytes, r.store.hazard = 0, objectstore.Hazard{After: time.Hour}
 		}, "........", 2, 4},
 		"turned off while a replica is silent": {func(r *rig) {
 			r.commit(metadata.PartitionChangeRecord{TopicID: testKey.Topic, Replicas: []int32{1, 2}})
@@ -128,7 +128,7 @@ func TestExpiredInheritedChunksAreRarelyListed(t *testing.T) {
 		r.policy.RetentionMillis = 24 * time.Hour.Milliseconds()
 		r.settle()
 		for i := range int64(5 * sortedAfter) {
-			name := tier.Name{End: 1, Version: i + 1, Era: 7, Random: 1}
+			name := remotelog.Name{End: 1, Version: i + 1, Era: 7, Random: 1}
 			must.NoError(r.t, r.store.Put(r.t.Context(), r.task.folder+name.String(), strings.NewReader("x")))
 		}
 		r.trickle(28)
@@ -169,11 +169,11 @@ func TestSweepOfAFailedUpload(t *testing.T) {
 		run(t, name, func(r *rig) {
 			r.upload("......")
 			r.lose(0, tt.lost...)
-			ctx, s, failed := r.t.Context(), &r.task.leader.sweeper, tier.Name{End: 4, Version: 3, Era: firstEra, Random: 1}
+			ctx, s, failed := r.t.Context(), &r.task.leader.sweeper, remotelog.Name{End: 4, Version: 3, Era: firstEra, Random: 1}
 			r.plant(failed)
 			s.noteFailed(failed)
 			for range tt.laterFailures {
-				s.noteFailed(tier.Name{})
+				s.noteFailed(remotelog.Name{})
 			}
 			r.store.deletes.Store(0)
 			wait, err := s.step(ctx, r.task.begin(ctx))
@@ -204,7 +204,7 @@ func TestSweepWithoutChunks(t *testing.T) {
 			if tt.pointer != nil {
 				r.commit(metadata.TierRecord{TierKey: testKey, Tier: *tt.pointer})
 			}
-			r.plant(tier.Name{End: 2, Version: 1, Era: firstEra, Random: 1})
+			r.plant(remotelog.Name{End: 2, Version: 1, Era: firstEra, Random: 1})
 			r.sweep()
 			if left, swept := len(r.objects()), !r.store.abortedBefore.IsZero(); left != tt.left || swept != (tt.left == 0) {
 				r.t.Errorf("%d objects are left, want %d; swept: %t", left, tt.left, swept)
@@ -217,7 +217,7 @@ func TestSweepWithoutChunks(t *testing.T) {
 func TestListingEndsAfterTheOffset(t *testing.T) {
 	run(t, "two chunks for each offset", func(r *rig) {
 		for i := range int64(2 * sortedAfter) {
-			r.plant(tier.Name{End: i/2 + 1, Version: i + 1, Era: firstEra, Random: 1})
+			r.plant(remotelog.Name{End: i/2 + 1, Version: i + 1, Era: firstEra, Random: 1})
 		}
 		for upTo, want := range map[int64]int{1: sortedAfter, 70: 141} {
 			if got, err := r.task.list(r.t.Context(), upTo); err != nil || len(got) != want {

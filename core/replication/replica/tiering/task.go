@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // partition is what the parts of a Task share. It is immutable.
@@ -62,11 +62,11 @@ func (t *Task) SkipTiered() {
 }
 
 // Reader returns the broker's reader.
-func (t *Task) Reader() *tier.Reader { return t.reader }
+func (t *Task) Reader() *remotelog.Reader { return t.reader }
 
 // Chain returns the chunks that a pointer leads to.
-func (p *partition) Chain(to *metadata.Tier) tier.Chain {
-	c := tier.Chain{Folder: p.folder, Start: to.Start, Head: tier.Ref(to.Chunk)}
+func (p *partition) Chain(to *metadata.Tier) remotelog.Chain {
+	c := remotelog.Chain{Folder: p.folder, Start: to.Start, Head: remotelog.Ref(to.Chunk)}
 	if d := p.losses.detour.Load(); d != nil && d.head == to.Chunk {
 		c.Catalog = d.catalog
 	}
@@ -92,14 +92,14 @@ func (t *Task) Piece(ctx context.Context, p *metadata.Tier, from, to int64) (log
 	case from < p.Start:
 		return log.Piece{Next: min(to, p.Start), Missing: true}, nil
 	}
-	q, ready := tier.Query{From: from, UpTo: min(to, p.End), MaxBytes: t.cfg.BlockBytes, MinOne: true}, make(signal, 1)
+	q, ready := remotelog.Query{From: from, UpTo: min(to, p.End), MaxBytes: t.cfg.BlockBytes, MinOne: true}, make(signal, 1)
 	for {
 		x, err := t.reader.Read(t.Chain(p), q, ready)
 		if x != nil {
 			x.Release() // a repair holds one piece at a time
 			return log.Piece{Batches: x.Batches, Next: x.End}, nil
 		}
-		if !errors.Is(err, tier.ErrPending) {
+		if !errors.Is(err, remotelog.ErrPending) {
 			return log.Piece{Next: q.UpTo}, err
 		}
 		select {
@@ -110,7 +110,7 @@ func (t *Task) Piece(ctx context.Context, p *metadata.Tier, from, to int64) (log
 	}
 }
 
-// signal is a tier.Waiter for one goroutine.
+// signal is a remotelog.Waiter for one goroutine.
 type signal chan struct{}
 
 func (s signal) Downloaded() {
@@ -120,11 +120,11 @@ func (s signal) Downloaded() {
 	}
 }
 
-// loader returns a tier.Loader that bypasses the cache, so that consumers cannot delay uploads. It keeps the first trailer,
+// loader returns a remotelog.Loader that bypasses the cache, so that consumers cannot delay uploads. It keeps the first trailer,
 // where every walk begins, and the latest one.
-func (p *partition) loader(ctx context.Context) tier.Loader {
-	var first, latest *tier.Trailer
-	return func(ref tier.Ref) (_ *tier.Trailer, err error) {
+func (p *partition) loader(ctx context.Context) remotelog.Loader {
+	var first, latest *remotelog.Trailer
+	return func(ref remotelog.Ref) (_ *remotelog.Trailer, err error) {
 		if first != nil && first.Ref == ref {
 			return first, nil
 		}

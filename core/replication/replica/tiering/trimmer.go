@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/objectstore"
+	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
 // maxTrimBytes ends a step early, so that no segment is deleted long after its check.
@@ -76,7 +76,7 @@ func (m *trimmer) trim(ctx context.Context, r Replica) (more bool, err error) {
 	}
 	segments = m.dates.correct(segments, m.Clock.Now())
 	due := dueUpTo(segments, r.Policy, min(r.Committed, r.Pointer.End), m.Clock.Reached())
-	hazard, known := bucket.HazardOf(ctx, m.Store)
+	hazard, known := objectstore.HazardOf(ctx, m.Store)
 	if due <= start || !known || hazard.Threatens(r.Policy.RetentionMillis) {
 		return false, nil
 	}
@@ -114,8 +114,8 @@ func (p *partition) storedUpTo(ctx context.Context, pointer *metadata.Tier, from
 	}
 	load, recorded := p.loader(ctx), p.Chain(pointer)
 	recorded.Catalog = nil
-	for e, err := range recorded.Walk(load, func(e tier.Entry) bool { return e.End > from && e.Base < end }) {
-		var t *tier.Trailer
+	for e, err := range recorded.Walk(load, func(e remotelog.Entry) bool { return e.End > from && e.Base < end }) {
+		var t *remotelog.Trailer
 		if err == nil {
 			t, err = load(e.Ref)
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -27,8 +27,8 @@ type turn struct {
 	now     time.Time // for pauses within this process
 	date    time.Time // the cluster's time, for what is stored
 	reached time.Time // the cluster's time, by which records expire
-	load    tier.Loader
-	attempt tier.Name // of the chunk that it has begun to upload, or zero
+	load    remotelog.Loader
+	attempt remotelog.Name // of the chunk that it has begun to upload, or zero
 }
 
 // begin returns nil unless this broker leads.

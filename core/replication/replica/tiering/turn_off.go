@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -82,7 +82,7 @@ func (m *trimmer) copyBack(ctx context.Context, r Replica) (more bool, err error
 		return false, nil
 	}
 	load := m.loader(ctx)
-	e, err := m.Chain(r.Pointer).First(load, func(e tier.Entry) bool { return e.End >= end })
+	e, err := m.Chain(r.Pointer).First(load, func(e remotelog.Entry) bool { return e.End >= end })
 	if err != nil {
 		return false, err
 	}

@@ -6,13 +6,13 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
 )
 
 // Chunk prints an object of tiered storage: its trailer, and its batches like those of a segment.
 func Chunk(w io.Writer, name string, object io.ReaderAt, size int64, opts Options) error {
-	t, err := tier.Inspect(object, size)
+	t, err := remotelog.Inspect(object, size)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func Chunk(w io.Writer, name string, object io.ReaderAt, size int64, opts Option
 	return d.finish()
 }
 
-func (d *dumper) trailer(t *tier.Trailer) {
+func (d *dumper) trailer(t *remotelog.Trailer) {
 	d.line("chunk", "", "object", t.Folder+t.Name, "startOffset", t.Base, "endOffset", t.End, "size", t.DataBytes, "maxTimestamp", t.MaxTime, "logStartOffset", t.Start)
 	for _, e := range t.Epochs {
 		d.say("leaderEpoch", "Leader epoch: %d startOffset: %d", "epoch", e.Epoch, "startOffset", e.Start)
@@ -53,7 +53,7 @@ func (d *dumper) trailer(t *tier.Trailer) {
 }
 
 // block prints what it can even of a damaged block, whose other batches may be intact.
-func (d *dumper) block(b tier.Block, data []byte) {
+func (d *dumper) block(b remotelog.Block, data []byte) {
 	if crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)) != b.CRC {
 		d.problem("bytes %d to %d are damaged; the next block begins at offset %d", b.At, b.At+b.Size-1, b.End)
 	}

@@ -1,0 +1,8 @@
+package execfailure
+
+import "golang.org/x/sys/unix"
+
+func onNoexecMount(path string) bool {
+	var fs unix.Statfs_t
+	return unix.Statfs(path, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0
+}

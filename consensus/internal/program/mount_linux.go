@@ -1,8 +1,0 @@
-package program
-
-import "golang.org/x/sys/unix"
-
-func onNoexecMount(path string) bool {
-	var fs unix.Statfs_t
-	return unix.Statfs(path, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0
-}
