@@ -78,6 +78,8 @@ type history struct {
 	// firm reports that its partitions win even against later leader epochs. Otherwise it began with the latest restore, so
 	// whatever it has written has the latest epochs.
 	firm bool
+	// overtaken reports that a history which is set aside was the last to continue the store, so the store has its records.
+	overtaken bool
 }
 
 // excludes reports whether a node has followed another history.
@@ -142,7 +144,7 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	if loser == nil {
 		return h, nil
 	}
-	return history{version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true}, nil
+	return history{version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true, overtaken: loser.has(h.Node)}, nil
 }
 
 // byIncarnation returns the nodes' metadata, the latest incarnation first.
@@ -259,6 +261,12 @@ func forkIn(all branch) *fork {
 	older = older.where(func(v version) bool { return !hasOverwritten(v) })
 	if len(older) == 0 {
 		return nil
+	}
+	// A node that has reached head's term may have followed head and lost those records in a crash. It is then on neither side,
+	// and must not make a majority with the nodes that stopped in an earlier term.
+	earlier := older.where(func(v version) bool { return max(v.Log.Term, v.AppliedTerm) < head.Log.Term })
+	if len(overwriters) > 0 && len(earlier) > 0 {
+		older = earlier
 	}
 	newer := all.where(func(v version) bool { return confirms(v) || hasOverwritten(v) })
 	return &fork{newer: newer, older: older, proven: len(overwriters) > 0}

@@ -185,3 +185,17 @@ func TestALaggingCopySidesWithItsRecords(t *testing.T) {
 		t.Errorf("got the history of node %d, %v; want that of node 1", kept.Node, err)
 	}
 }
+
+// Nodes 1 and 2 have continued a store without node 3. A power cut has taken their records from node 1, whose copy lags too.
+func TestANodeThatHasLostItsRecordsMakesNoMajority(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	before, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	surveys := []Survey{holding(t, 1, before, 3, 40), holding(t, 2, changed, 3, 52), holding(t, 3, before, 2, 37)}
+	surveys[1].Log.BrokerEpoch++
+	for i, c := range []nodeCopy{logOf(1, 5, 1, 0), logOf(2, 10, 1, 0, 2, 8), logOf(3, 10, 1, 0).committedTo(10)} {
+		surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+	}
+	if kept, err := chooseHistory(surveys, nil); !errors.Is(err, ErrTwoHistories) {
+		t.Errorf("got the history of node %d (%v), want a refusal", kept.Node, err)
+	}
+}

@@ -500,3 +500,24 @@ func TestAnotherHistoryCannotWinTheFirstElection(t *testing.T) {
 		}
 	}
 }
+
+// Node 3 has continued the store alone in epoch 1 from offset 1 on. A power cut has left no copy that shows it.
+func TestAStoreThatAnotherHistoryHasContinuedSpreadsNothing(t *testing.T) {
+	img := imageOf(t, onPlugin()...)
+	surveys := []Survey{holding(t, 1, img, 2, 50), holding(t, 2, img, 2, 50), holding(t, 3, img, 3, 45)}
+	for i, c := range []nodeCopy{logOf(1, 51, 0, 0), logOf(2, 1, 0, 0), logOf(3, 1, 0, 0)} {
+		surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+	}
+	compared, err := Compare(surveys, nil)
+	must.NoError(t, err)
+	for node, want := range map[int32]bool{2: false, 3: true} {
+		filter, err := compared.ReplayFilter(node)
+		must.NoError(t, err)
+		taken := false
+		sink := filter(func(metadata.UUID, int32, []byte) error { taken = true; return nil })
+		must.NoError(t, sink(ordersID, 0, record.NewPlaceholder(1, 4, 1)))
+		if taken != want {
+			t.Errorf("node %d takes the store's records: %t, want %t", node, taken, want)
+		}
+	}
+}

@@ -104,7 +104,9 @@ func (t contest) settledOn(node int32, v verdict) settled {
 	own := t.copies[at]
 	// A store prefers the later epoch. A loser may complete its own history, which is then set aside.
 	againstStore := slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole || l.LastEpoch > v.best.LastEpoch })
-	if againstStore && !own.forksFrom(v.best) {
+	// A crash may have taken the other history from every copy, so that only the store and the metadata still show it.
+	overtaken := t.kept.overtaken && !own.excluded
+	if (againstStore || overtaken) && !own.forksFrom(v.best) {
 		return v.best.wholeHistory()
 	}
 	if own.isEmptied() {
