@@ -24,7 +24,7 @@ main=(
   "./core/storage/log FuzzDamage"               # a partition's log after a clean close: some bytes changed
   "./core/storage/wal/ring FuzzRing"            # both cases for the commit log and its checkpoint
   "./core/storage/wal/ring FuzzDamage"
-  "./core/replication/logdir FuzzDecodeCheckpoint" # the high watermark checkpoint
+  "./core/replication/partitiondirs FuzzDecodeCheckpoint" # the high watermark checkpoint
 )
 all=$logs/all jobs=$logs/jobs
 grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | sed -E 's|/[^/]*:func | |' >"$all"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/consensus/consensustest/faultproxy"
 )
 
@@ -45,7 +45,7 @@ func (n *Node) setDistantLinks(how Traffic) (err error) {
 
 // FailLeader makes the leader of a topic under load fail, and returns the longest time without an acknowledgement once
 // the node is back in sync. The topic must have one partition, with a replica on every node.
-func (c *Cluster) FailLeader(ctx context.Context, f Failure, topic string, l *load.Load) (time.Duration, error) {
+func (c *Cluster) FailLeader(ctx context.Context, f Failure, topic string, l *verifiableload.Load) (time.Duration, error) {
 	leader, err := c.Leader(ctx, c.Node(1), topic, 0)
 	if err != nil {
 		return 0, err
@@ -74,7 +74,7 @@ func (c *Cluster) FailLeader(ctx context.Context, f Failure, topic string, l *lo
 
 // AwaitGap waits for the next acknowledgement, and returns the longest time between
 // acknowledgements since the load's mark.
-func AwaitGap(ctx context.Context, l *load.Load) (gap time.Duration, err error) {
+func AwaitGap(ctx context.Context, l *verifiableload.Load) (gap time.Duration, err error) {
 	now := time.Now()
 	err = Await(ctx, "an acknowledgement", func(context.Context) (acknowledged bool, _ string) {
 		gap, acknowledged = l.Since(now)

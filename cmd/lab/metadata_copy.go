@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/quorate/quorate/core/node/localsnapshot"
+	"github.com/quorate/quorate/core/node/recoverysnapshot"
 )
 
 // AwaitCopy waits until a running member's copy of the metadata has everything that the node has applied by now.
@@ -15,7 +15,7 @@ func (n *Node) AwaitCopy(ctx context.Context) error {
 	}
 	applied := status.Replica.AppliedIndex
 	return Await(ctx, fmt.Sprintf("node %d to copy the metadata up to entry %d", n.ID, applied), func(context.Context) (bool, string) {
-		kept, err := localsnapshot.Read(n.DataDir())
+		kept, err := recoverysnapshot.Read(n.DataDir())
 		if err != nil {
 			return false, err.Error()
 		}

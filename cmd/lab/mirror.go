@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // SetSource makes a source the only one in every node's config file, as Node.Edit does.

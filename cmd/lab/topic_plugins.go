@@ -7,14 +7,14 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 const (
 	// ReplicationSetting is the setting of topics and brokers that names the mechanism of replication.
-	ReplicationSetting = load.ReplicationSetting
+	ReplicationSetting = verifiableload.ReplicationSetting
 	// ISR is its value for in-sync replicas. Any other value names a backend.
-	ISR = load.ISR
+	ISR = verifiableload.ISR
 )
 
 // topicsSuffix follows a backend's name in the name of its directory for topics.

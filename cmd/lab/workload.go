@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 // Workload is a load that produces in the background until it is stopped, and is verified afterwards.
 type Workload struct {
-	*load.Load
+	*verifiableload.Load
 	topic      string
 	partitions int32
 	options    []kgo.Opt
@@ -26,12 +26,12 @@ type Workload struct {
 // StartWorkload produces about rate records a second, evenly over the
 // partitions of topic, which must exist, and over the given number of producers.
 func StartWorkload(ctx context.Context, bootstrap []string, topic string, partitions int32, rate, producers int) (*Workload, error) {
-	return StartLoad(ctx, load.Config{Bootstrap: bootstrap, Topic: topic, Partitions: int(partitions), Rate: rate, Producers: producers, Patient: true})
+	return StartLoad(ctx, verifiableload.Config{Bootstrap: bootstrap, Topic: topic, Partitions: int(partitions), Rate: rate, Producers: producers, Patient: true})
 }
 
 // StartLoad is like StartWorkload for any load.
-func StartLoad(ctx context.Context, cfg load.Config) (*Workload, error) {
-	l, err := load.New(cfg)
+func StartLoad(ctx context.Context, cfg verifiableload.Config) (*Workload, error) {
+	l, err := verifiableload.New(cfg)
 	if err != nil {
 		return nil, err
 	}

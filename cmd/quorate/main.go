@@ -12,7 +12,7 @@
 //	adminclient  the connection to admin listeners
 //	catalog      what a consensus plugin says about itself
 //
-// core/node/offline has the logic of export, recovery and restore, and core/adminclient computes what the commands
+// core/node/metadatarecovery has the logic of export, recovery and restore, and core/adminclient computes what the commands
 // show of a cluster.
 package main
 

@@ -5,15 +5,15 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/consensus/internal/child"
-	"github.com/quorate/quorate/consensus/internal/secret"
+	"github.com/quorate/quorate/consensus/internal/secretoptions"
 )
 
 const (
 	// Hidden is shown in place of a secret.
-	Hidden = secret.Hidden
+	Hidden = secretoptions.Hidden
 	// SecretFileSuffix turns the name of a secret option into that of the option that names its file. The host reads the
 	// file whenever it starts the plugin's process.
-	SecretFileSuffix = secret.FileSuffix
+	SecretFileSuffix = secretoptions.FileSuffix
 )
 
 // ExcludeOthers extends this process's umask, so that other users have no access to the files that it creates, whichever
@@ -36,7 +36,7 @@ func RedactEnvironment(text string, env map[string]string) string {
 
 // Redactor removes secrets from the output of a plugin that runs without a [Host]. It is safe for concurrent use.
 type Redactor struct {
-	guard   secret.Guard
+	guard   secretoptions.Guard
 	options json.RawMessage
 }
 
@@ -55,10 +55,10 @@ func (r *Redactor) Learn(s Secrets) { r.guard.Learn(s.schema, r.options) }
 func (r *Redactor) Redact(text string) string { return r.guard.Redact(text) }
 
 // Secrets knows which options of a plugin are secret.
-type Secrets struct{ schema secret.Schema }
+type Secrets struct{ schema secretoptions.Schema }
 
 // SecretsOf reads the ConfigSchema of a description, which marks a secret with "writeOnly": true or "format": "password".
-func SecretsOf(schema json.RawMessage) Secrets { return Secrets{secret.Parse(schema)} }
+func SecretsOf(schema json.RawMessage) Secrets { return Secrets{secretoptions.Parse(schema)} }
 
 // Has reports whether an option is secret as a whole.
 func (s Secrets) Has(option string) bool { return s.schema.Property(option).Secret() }

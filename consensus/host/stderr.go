@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/internal/secret"
+	"github.com/quorate/quorate/consensus/internal/secretoptions"
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 type stderrLog struct {
 	log *slog.Logger
 	// secrets learns on the connection what no line may show.
-	secrets secret.Guard
+	secrets secretoptions.Guard
 
 	mu       sync.Mutex
 	line     []byte

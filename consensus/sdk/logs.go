@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/asynclog"
+	"github.com/quorate/quorate/consensus/sdk/asyncstderr"
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // newLogQueue returns a writer to stderr that never blocks: a log must never hold up
 // consensus.
-func newLogQueue(stderr io.Writer, level string) *asynclog.Writer {
-	return asynclog.New(stderr, func(lines uint64) []byte {
+func newLogQueue(stderr io.Writer, level string) *asyncstderr.Writer {
+	return asyncstderr.New(stderr, func(lines uint64) []byte {
 		var line bytes.Buffer
 		slog.New(newLogHandler(&line, level)).Error("log lines dropped: stderr was blocked or closed", "lines", lines)
 		return line.Bytes()
@@ -25,7 +25,7 @@ func newLogQueue(stderr io.Writer, level string) *asynclog.Writer {
 // discard the queue. After one wait in vain, it does not wait again until the reader has caught up. All waits of one
 // second together are about as long as one may be, so that a slow reader does not set the pace of consensus.
 type promptLog struct {
-	queue *asynclog.Writer
+	queue *asyncstderr.Writer
 	wait  time.Duration
 	// lastWait always applies to a line with the attribute exit_code, which a backend logs right before it exits.
 	lastWait time.Duration

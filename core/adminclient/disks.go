@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Disk is the file system that holds a broker's partitions, in bytes.
@@ -81,21 +81,21 @@ const reportPatience = 3 * time.Second
 
 // AskReports returns the brokers' reports in the given order. It leaves out the brokers that do not offer the call, and
 // all if the client may not describe the cluster.
-func AskReports(ctx context.Context, brokers []int32, dial func(id int) kmsg.Requestor) (reports []adminapi.Report) {
+func AskReports(ctx context.Context, brokers []int32, dial func(id int) kmsg.Requestor) (reports []adminrpc.Report) {
 	ctx, cancel := context.WithTimeout(ctx, reportPatience)
 	defer cancel()
-	all, errs := make([]adminapi.Report, len(brokers)), make([]error, len(brokers))
+	all, errs := make([]adminrpc.Report, len(brokers)), make([]error, len(brokers))
 	var wg sync.WaitGroup
 	for i, id := range brokers {
-		wg.Go(func() { all[i], errs[i] = adminapi.Describe.Do(ctx, dial(int(id)), struct{}{}) })
+		wg.Go(func() { all[i], errs[i] = adminrpc.Describe.Do(ctx, dial(int(id)), struct{}{}) })
 	}
 	wg.Wait()
 	for i, err := range errs {
 		switch {
 		case err == nil:
 			reports = append(reports, all[i])
-		case !errors.Is(err, adminapi.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed):
-			reports = append(reports, adminapi.Report{Broker: brokers[i], Error: err.Error()})
+		case !errors.Is(err, adminrpc.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed):
+			reports = append(reports, adminrpc.Report{Broker: brokers[i], Error: err.Error()})
 		}
 	}
 	return reports

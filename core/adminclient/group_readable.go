@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // readablePatience is how long a leader that hangs may delay the lag.
@@ -20,14 +20,14 @@ const readablePatience = 5 * time.Second
 func addReadable(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails, logs map[string][]lag.Log, groups map[string]groupProgress) {
 	ctx, cancel := context.WithTimeout(ctx, readablePatience)
 	defer cancel()
-	byLeader := map[int32][]adminapi.Reader{}
+	byLeader := map[int32][]adminrpc.Reader{}
 	for name, p := range groups {
 		for topic := range p.topics {
 			for i, log := range logs[topic] {
 				id := PartitionID{topic, int32(i)}
 				if leader := topics[topic].Partitions[id.Partition].Leader; leader >= 0 && p.lagIn(id, log).Records > 0 {
 					at := p.position(id)
-					byLeader[leader] = append(byLeader[leader], adminapi.Reader{Group: name, Share: at.Share, Topic: topic, Partition: id.Partition, Offset: at.Next(log)})
+					byLeader[leader] = append(byLeader[leader], adminrpc.Reader{Group: name, Share: at.Share, Topic: topic, Partition: id.Partition, Offset: at.Next(log)})
 				}
 			}
 		}
@@ -36,7 +36,7 @@ func addReadable(ctx context.Context, client *kgo.Client, topics kadm.TopicDetai
 	var asking sync.WaitGroup
 	for leader, readers := range byLeader {
 		asking.Go(func() {
-			answers, err := adminapi.DescribeReadable.Do(ctx, client.Broker(int(leader)), readers)
+			answers, err := adminrpc.DescribeReadable.Do(ctx, client.Broker(int(leader)), readers)
 			mu.Lock()
 			defer mu.Unlock()
 			for i := 0; err == nil && i < min(len(readers), len(answers)); i++ {

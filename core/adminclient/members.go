@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Member is a member of a group.
@@ -64,7 +64,7 @@ func DescribeMembers(ctx context.Context, adm *kadm.Client, name string) (Member
 // newerMembers describes a group that is not classic.
 func newerMembers(ctx context.Context, adm *kadm.Client, name string) (Membership, error) {
 	absent := func(err error) bool { // Kafka may lack either protocol, or have it turned off
-		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || adminapi.LacksAPI(err)
+		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || adminrpc.LacksAPI(err)
 	}
 	d, err := consumerMembers(ctx, adm, name)
 	if absent(err) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // MirrorScope says in one line what the mirror copies.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // ResetOffset is the new offset of a group in one partition.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // shareProtocol is the protocol of a share group (KIP-932), in a list of groups and in a Membership.
@@ -64,7 +64,7 @@ func shareOffsets(ctx context.Context, adm *kadm.Client, name string) (kadm.Shar
 }
 
 func shareFailure(group string, err error) error {
-	if errors.Is(err, kerr.UnsupportedVersion) || adminapi.LacksAPI(err) {
+	if errors.Is(err, kerr.UnsupportedVersion) || adminrpc.LacksAPI(err) {
 		err = clienterror.New("the cluster does not support share groups", kerr.UnsupportedVersion)
 	}
 	return clienterror.Of("group "+group, err)

@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Tiers says where the records of a tiered topic are.
 type Tiers struct {
 	// Partitions lacks those without a leader, and those that Error explains.
-	Partitions []adminapi.TieredPartition `json:"partitions"`
+	Partitions []adminrpc.TieredPartition `json:"partitions"`
 	Error      string                     `json:"error,omitempty"`
 }
 
@@ -40,7 +40,7 @@ func askTiers(ctx context.Context, client *kgo.Client, t Topic) *Tiers {
 
 // AskTiered asks the leaders of a topic, which are given by partition. It returns what they answered in the order of
 // partitions, even with an error. The list is empty if the topic is not tiered.
-func AskTiered(ctx context.Context, topic string, leaders map[int32]int32, dial func(id int) kmsg.Requestor) ([]adminapi.TieredPartition, error) {
+func AskTiered(ctx context.Context, topic string, leaders map[int32]int32, dial func(id int) kmsg.Requestor) ([]adminrpc.TieredPartition, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportPatience)
 	defer cancel()
 	var brokers []int32
@@ -50,19 +50,19 @@ func AskTiered(ctx context.Context, topic string, leaders map[int32]int32, dial 
 		}
 	}
 	slices.Sort(brokers)
-	answers, errs := make([][]adminapi.TieredPartition, len(brokers)), make([]error, len(brokers))
+	answers, errs := make([][]adminrpc.TieredPartition, len(brokers)), make([]error, len(brokers))
 	var wg sync.WaitGroup
 	for i, id := range brokers {
 		wg.Go(func() {
-			list, err := adminapi.ListTiered.Do(ctx, dial(int(id)), topic)
-			if err != nil && !errors.Is(err, adminapi.ErrUnsupported) {
+			list, err := adminrpc.ListTiered.Do(ctx, dial(int(id)), topic)
+			if err != nil && !errors.Is(err, adminrpc.ErrUnsupported) {
 				errs[i] = fmt.Errorf("broker %d: %w", id, err)
 			}
-			answers[i] = slices.DeleteFunc(list, func(p adminapi.TieredPartition) bool { return leaders[p.Partition] != id })
+			answers[i] = slices.DeleteFunc(list, func(p adminrpc.TieredPartition) bool { return leaders[p.Partition] != id })
 		})
 	}
 	wg.Wait()
 	all := slices.Concat(answers...)
-	slices.SortFunc(all, func(a, b adminapi.TieredPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(all, func(a, b adminrpc.TieredPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	return all, cmp.Or(errs...)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/adminclient/replication"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // TopicSummary is a topic in a list.
@@ -35,7 +35,7 @@ func Topics(ctx context.Context, client *kgo.Client, internal bool) ([]TopicSumm
 	if err != nil {
 		return nil, clienterror.Explain(err, "")
 	}
-	report, err := replication.Ask(ctx, client)
+	report, err := replicationstatus.Ask(ctx, client)
 	if err != nil {
 		return nil, clienterror.Explain(err, "")
 	}
@@ -62,7 +62,7 @@ type Partition struct {
 	ISR         []int32 `json:"isr"`
 	Start       int64   `json:"start"` // -1 if no leader answered
 	End         int64   `json:"end"`
-	// Replication is the mechanism that replicates it now. Why and Loglet are as in replication.State.
+	// Replication is the mechanism that replicates it now. Why and Loglet are as in replicationstatus.State.
 	Replication string `json:"replication"`
 	Why         string `json:"why,omitempty"`
 	Loglet      uint64 `json:"loglet,omitempty"`
@@ -75,15 +75,15 @@ type Topic struct {
 	Configs    map[string]string `json:"configs"` // explicitly set values only
 	Partitions []Partition       `json:"partitions"`
 	// Replication is the mechanism that the topic asks for.
-	Replication string               `json:"replication"`
-	Loglets     []replication.Loglet `json:"loglets,omitempty"`
-	Tiers       *Tiers               `json:"tiering,omitempty"` // nil unless the topic is tiered
+	Replication string                     `json:"replication"`
+	Loglets     []replicationstatus.Loglet `json:"loglets,omitempty"`
+	Tiers       *Tiers                     `json:"tiering,omitempty"` // nil unless the topic is tiered
 	// Future lists the timestamps that stop retention or compaction. It needs the permission to describe the cluster.
-	Future []adminapi.FutureTimestamp `json:"future_timestamps,omitempty"`
+	Future []adminrpc.FutureTimestamp `json:"future_timestamps,omitempty"`
 	// Mirror names the source of a mirrored topic.
 	Mirror string `json:"mirror,omitempty"`
 	// Reasons sums up the partitions' Why.
-	Reasons []replication.Reason `json:"-"`
+	Reasons []replicationstatus.Reason `json:"-"`
 }
 
 // DescribeTopic describes a topic, even if some of its partitions have no leader.
@@ -98,7 +98,7 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 	if err != nil {
 		return Topic{}, err
 	}
-	report, err := replication.Ask(ctx, client, name)
+	report, err := replicationstatus.Ask(ctx, client, name)
 	if err != nil {
 		return Topic{}, clienterror.Explain(err, "")
 	}
@@ -120,7 +120,7 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 }
 
 // askFuture asks the leaders that have answered for their offsets. Health names a broker that gives no report.
-func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []adminapi.FutureTimestamp) {
+func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []adminrpc.FutureTimestamp) {
 	var leaders []int32
 	for _, p := range t.Partitions {
 		if p.Leader >= 0 && p.End >= 0 && !slices.Contains(leaders, p.Leader) {
@@ -134,7 +134,7 @@ func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []adminapi
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b adminapi.FutureTimestamp) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(all, func(a, b adminrpc.FutureTimestamp) int { return cmp.Compare(a.Partition, b.Partition) })
 	return all
 }
 

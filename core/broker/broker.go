@@ -17,30 +17,30 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/auth"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
-	"github.com/quorate/quorate/core/cluster/discovery"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/cluster/rediscovery"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/kafka/api"
-	"github.com/quorate/quorate/core/kafka/earlylistener"
+	"github.com/quorate/quorate/core/kafka/bootstraplistener"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/kafka/telemetry"
 	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
-	"github.com/quorate/quorate/core/ops/exporter"
 	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/kafkaexporter"
 	"github.com/quorate/quorate/core/ops/status"
 	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -63,11 +63,11 @@ const envelopeBytes = 64 << 10
 type MetadataLog struct {
 	consensus.Client
 	// Chain is the log behind Client. The caller runs it. Without one, the backend cannot be switched.
-	Chain *metalog.Log
+	Chain *backendswitch.Log
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
 	// Identity has admitted the data directory, and holds the cluster listener. Tests may leave it nil.
-	Identity *bootstrap.Keeper
+	Identity *nodeidentity.Keeper
 	// Incarnation names the cluster's founding, or its last recovery or restore. Joining nodes are told it.
 	Incarnation string
 	// Observer is set if the node has no replica. Client must then be a chain without a backend.
@@ -115,7 +115,7 @@ type Broker struct {
 
 	calls     interbroker.Calls
 	delegates *impersonation.Dialer
-	locator   *discovery.Locator // nil without a chain or a cluster listener
+	locator   *rediscovery.Locator // nil without a chain or a cluster listener
 	steward   *membership.Steward
 	observer  *observer.Client      // nil unless the broker started as an observer
 	candidate *membership.Candidate // likewise
@@ -217,8 +217,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
 	b.buildStatus()
-	disks := exporter.Disks{Dirs: map[string]string{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()}, Space: b.replicas.DiskSpace}
-	b.registry.MustRegister(disks, exporter.Tiering(b.tiersView().Summary))
+	disks := kafkaexporter.Disks{Dirs: map[string]string{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()}, Space: b.replicas.DiskSpace}
+	b.registry.MustRegister(disks, kafkaexporter.Tiering(b.tiersView().Summary))
 	b.watchJobs()
 	if err := b.buildServers(); err != nil {
 		return nil, err
@@ -279,7 +279,7 @@ func (b *Broker) buildServers() (err error) {
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		handler := server.Handler(b.apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, earlylistener.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
+			own.Listen, handler = keeper.Listen, bootstraplistener.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err

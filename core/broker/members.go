@@ -9,11 +9,11 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checkquorum"
-	"github.com/quorate/quorate/core/cluster/discovery"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/cluster/rediscovery"
 )
 
 // Observer is what a node provides to a broker that starts without a replica of the metadata log.
@@ -156,7 +156,7 @@ func (b *Broker) buildLocator() {
 	if keeper := b.consensus.Identity; keeper != nil {
 		known = keeper.Peers
 	}
-	b.locator = discovery.New(discovery.Config{
+	b.locator = rediscovery.New(rediscovery.Config{
 		Cluster: func() string {
 			g, _ := b.localLog().Generation()
 			return consensus.ClusterIncarnation(b.cfg.ClusterID, g.Incarnation)

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
@@ -109,7 +109,7 @@ func TestABackendThatOnlyElects(t *testing.T) {
 	t.Parallel()
 	fake := consensustest.NewFake()
 	b := brokerAfterTrafficOn(t, fake)
-	await := func(want commitstatus.State) {
+	await := func(want commithealth.State) {
 		t.Helper()
 		for deadline := time.Now().Add(time.Minute); b.commits.Logs().Metadata != want; time.Sleep(50 * time.Millisecond) {
 			if time.Now().After(deadline) {
@@ -117,12 +117,12 @@ func TestABackendThatOnlyElects(t *testing.T) {
 			}
 		}
 	}
-	await(commitstatus.Committing)
+	await(commithealth.Committing)
 	fake.Cluster().Hold()
 	fake.Elect(2)
-	await(commitstatus.NoCommits)
+	await(commithealth.NoCommits)
 	fake.Cluster().Release()
-	await(commitstatus.Committing)
+	await(commithealth.Committing)
 }
 
 // countsOf returns the observation count of each histogram, per label set.

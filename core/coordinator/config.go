@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 )
 
 // Config holds the settings of every shard of a topic.
@@ -28,7 +28,7 @@ type Config struct {
 	// LoadBackoff is the pause before a failed load is retried. Default 1 s.
 	LoadBackoff time.Duration
 	// Clock tells the cluster's time. Nil means the machine's clock.
-	Clock *clock.Cluster
+	Clock *clustertime.Cluster
 }
 
 // DefaultConfig returns the defaults.

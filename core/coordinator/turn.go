@@ -52,7 +52,7 @@ type Event[M Machine] struct {
 type Turn struct {
 	// Now is when the turn began, for timers. It must not be stored, or compared with a stored time.
 	Now time.Time
-	// Date is the cluster's time, for the turn's records. A stored time expires by clock.Cluster.Reached.
+	// Date is the cluster's time, for the turn's records. A stored time expires by clustertime.Cluster.Reached.
 	Date time.Time
 	// LeaderEpoch is the epoch that the machine was loaded in.
 	LeaderEpoch int32

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // admitJoiners binds the cluster listener of a single node ahead of the broker. The node works without other brokers,
 // so an address that it cannot bind is no reason to stop. Call release after the broker has stopped.
 func (n *Node) admitJoiners() (release func()) {
-	s := startup.Socket{Key: "cluster/bind", Bind: n.broker.ClusterBind}
+	s := startupcheck.Socket{Key: "cluster/bind", Bind: n.broker.ClusterBind}
 	if !n.cfg.Single() || s.Bind == "" || n.opts.Listen != nil {
 		return func() {}
 	}
@@ -43,7 +43,7 @@ func (n *Node) admitJoiners() (release func()) {
 
 // watchForJoiners waits until the cluster of a node whose file names no peers has other brokers, or ctx ends. It fails
 // if those cannot reach the node. Call it once the image is up to date.
-func (n *Node) watchForJoiners(ctx context.Context, log *metalog.Log) error {
+func (n *Node) watchForJoiners(ctx context.Context, log *backendswitch.Log) error {
 	for {
 		img, newer := log.Image()
 		for b := range img.Brokers() {
@@ -66,7 +66,7 @@ func (n *Node) watchForJoiners(ctx context.Context, log *metalog.Log) error {
 // keepReachable corrects the address at which the metadata log lists a single node. The log may date from
 // a time when the node had no address for others, and a node that joins could not reach it there. It returns
 // once that is done or ctx ends.
-func (p *participant) keepReachable(ctx context.Context, log *metalog.Log, replica uint64) {
+func (p *participant) keepReachable(ctx context.Context, log *backendswitch.Log, replica uint64) {
 	for {
 		leadership, changed := log.LeaderFor(consensus.Metadata)
 		var retry <-chan time.Time
@@ -87,7 +87,7 @@ func (p *participant) keepReachable(ctx context.Context, log *metalog.Log, repli
 	}
 }
 
-func (p *participant) correctAddress(ctx context.Context, log *metalog.Log, replica uint64) error {
+func (p *participant) correctAddress(ctx context.Context, log *backendswitch.Log, replica uint64) error {
 	g, _ := log.Generation()
 	advertised, ok := p.backends.Advertised(g.Number)
 	if !ok || g.Backend == configs.Solo || hasNoPort(advertised) {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/membership"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // participant is a node whose data directory is open, while it joins, observes or votes.
@@ -32,28 +32,28 @@ func (p *participant) config() configs.Config { return p.backends.Config.Current
 func (n *Node) takePart(ctx context.Context, p *participant) error {
 	local, err := n.local(p.dir)
 	if err != nil {
-		return startup.Misconfigured(err)
+		return startupcheck.Misconfigured(err)
 	}
 	place := &nodeDir{participant: p, node: n.cfg.Node.ID}
 	self := n.entrant()
 	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, p.dir.LogDirInUse, p.dir.CanSetAsideLogs
 	self.ReplicaAddresses = p.backends.ReplicaAddresses()
 	n.broker.Admin.Starting("looking for this node in the cluster")
-	keeper, err := bootstrap.Enter(ctx, self, place, local, n.log)
+	keeper, err := nodeidentity.Enter(ctx, self, place, local, n.log)
 	if err != nil {
-		return startup.Misconfigured(err)
+		return startupcheck.Misconfigured(err)
 	}
 	defer keeper.Close(ctx)
 	p.backends.Moving = keeper.Moving
 	log, replica, err := n.launch(ctx, p, keeper, place.members)
 	cause := err
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
-		cause = fmt.Errorf("%w: %w", bootstrap.ErrLogUnreadable, err)
+		cause = fmt.Errorf("%w: %w", nodeidentity.ErrLogUnreadable, err)
 	}
 	if err == nil {
 		err = n.serve(ctx, p, keeper, log, replica)
 		if errors.Is(err, consensus.ErrAheadOfLog) && log.Describe().OnStore() { // a plugin that restarted has found it
-			err = bootstrap.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
+			err = nodeidentity.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
 		}
 		cause = err
 	}
@@ -78,10 +78,10 @@ func explainRemoval(removed error, dir *datadir.Dir) error {
 
 // launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
 // admitted to. The caller must run the log that it returns.
-func (n *Node) launch(ctx context.Context, p *participant, keeper *bootstrap.Keeper, members []consensus.Member) (*metalog.Log, datadir.Replica, error) {
+func (n *Node) launch(ctx context.Context, p *participant, keeper *nodeidentity.Keeper, members []consensus.Member) (*backendswitch.Log, datadir.Replica, error) {
 	replica, err := datadir.ReplicaOf(p.dir.Path, Identity(n.cfg))
 	if err != nil {
-		return nil, replica, startup.Misconfigured(err)
+		return nil, replica, startupcheck.Misconfigured(err)
 	}
 	if replica.State == datadir.ReplicaNew && slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID) {
 		members = n.founders()
@@ -89,10 +89,10 @@ func (n *Node) launch(ctx context.Context, p *participant, keeper *bootstrap.Kee
 	p.backends.Tidy() // the last run may have ended before it could
 	logs, err := datadir.GenerationsOf(p.dir.Path)
 	if err != nil {
-		return nil, replica, startup.Misconfigured(err)
+		return nil, replica, startupcheck.Misconfigured(err)
 	}
 	p.backends.PresumeWish(logs.Current.Backend)
-	c := metalog.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State, RefusedReload: p.backends.Config.Refusal}
+	c := backendswitch.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State, RefusedReload: p.backends.Config.Refusal}
 	if !replica.Observes() {
 		current := logs.Current
 		if len(members) > 0 {
@@ -108,10 +108,10 @@ func (n *Node) launch(ctx context.Context, p *participant, keeper *bootstrap.Kee
 		}
 		replica = replica.Opened() // every later start must find the log
 		if err := p.dir.SetReplica(replica); err != nil {
-			return nil, replica, errors.Join(startup.Misconfigured(err), backend.Stop(ctx, c.Current))
+			return nil, replica, errors.Join(startupcheck.Misconfigured(err), backend.Stop(ctx, c.Current))
 		}
 	}
-	log := metalog.New(c, n.log)
+	log := backendswitch.New(c, n.log)
 	if c.Current != nil {
 		if err := keeper.CheckLog(ctx, log); err != nil {
 			return nil, replica, errors.Join(err, backend.Stop(ctx, c.Current))

@@ -5,18 +5,18 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/node/startupcheck"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
 // observe describes a node without a replica to its broker.
-func (p *participant) observe(log *metalog.Log, replica datadir.Replica) (*broker.Observer, error) {
+func (p *participant) observe(log *backendswitch.Log, replica datadir.Replica) (*broker.Observer, error) {
 	hasPartitions, err := p.dir.HasPartitions()
 	if err != nil {
-		return nil, startup.Misconfigured(err)
+		return nil, startupcheck.Misconfigured(err)
 	}
 	remembered, err := p.dir.Members()
 	if err != nil {
@@ -39,7 +39,7 @@ func (p *participant) enter(incarnation string, hasPartitions bool) error {
 	}
 	if hasPartitions {
 		p.log.Warn("the cluster was recovered or restored; keeping any partitions that its metadata lacks", "component", "observer", "incarnation", incarnation)
-		if err := logdir.KeepStrays(p.dir.Path); err != nil {
+		if err := partitiondirs.KeepStrays(p.dir.Path); err != nil {
 			return err
 		}
 	}
@@ -57,7 +57,7 @@ func (p *participant) canJoin(ctx context.Context, g observer.Generation) error 
 
 // startReplica gives a running observer its replica. The data directory says so before the backend
 // starts, so that a log which may have taken part in the cluster is never forgotten by a crash.
-func (p *participant) startReplica(ctx context.Context, log *metalog.Log, observing datadir.Replica, g observer.Generation) error {
+func (p *participant) startReplica(ctx context.Context, log *backendswitch.Log, observing datadir.Replica, g observer.Generation) error {
 	added, err := recordAdded(p.dir, observing.ID, g)
 	if err != nil {
 		return err
@@ -78,12 +78,12 @@ func (p *participant) startReplica(ctx context.Context, log *metalog.Log, observ
 // recordAdded records a replica that the cluster expects, and first the log that it must open.
 func recordAdded(dir *datadir.Dir, id uint64, g observer.Generation) (datadir.Replica, error) {
 	r := datadir.Replica{ID: id, Origin: datadir.Joined, State: datadir.ReplicaAdded}
-	if err := dir.SetGenerations(metalog.State{Current: chainGeneration(g), Highest: g.Number}); err != nil {
+	if err := dir.SetGenerations(backendswitch.State{Current: chainGeneration(g), Highest: g.Number}); err != nil {
 		return r, err
 	}
 	return r, dir.SetNewReplica(r, g.Incarnation)
 }
 
-func chainGeneration(g observer.Generation) metalog.Generation {
-	return metalog.Generation{Number: g.Number, Backend: g.Backend}
+func chainGeneration(g observer.Generation) backendswitch.Generation {
+	return backendswitch.Generation{Number: g.Number, Backend: g.Backend}
 }

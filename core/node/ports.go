@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // Port is a TCP port on which a node listens, or may come to listen without a change of its ports' settings.
@@ -55,7 +55,7 @@ func Ports(cfg configs.Config) (ports []Port, unusable []error, _ error) {
 	}
 	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
 	if err != nil {
-		return nil, nil, startup.Misconfigured(err)
+		return nil, nil, startupcheck.Misconfigured(err)
 	}
 	backends, err := backend.ListenersOf(cfg)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -95,15 +95,15 @@ func TestPortsAtTheEndOfASwitch(t *testing.T) {
 	must.NoError(t, err)
 	defer dir.Close()
 	must.NoError(t, dir.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}))
-	old, next := metalog.Generation{Backend: "etcd-raft"}, metalog.Generation{Number: 1, Backend: "hashicorp-raft"}
+	old, next := backendswitch.Generation{Backend: "etcd-raft"}, backendswitch.Generation{Number: 1, Backend: "hashicorp-raft"}
 	cfg.Consensus.Backend = next.Backend
 	for _, step := range []struct {
-		state metalog.State
+		state backendswitch.State
 		want  string
 	}{
-		{metalog.State{Current: old, Next: &next, Highest: 1}, "7101 always false|7301 always false"},
-		{metalog.State{Current: next, Previous: &old, Highest: 1}, "7101 switch true|7301 always false"},
-		{metalog.State{Current: next, Highest: 1}, "7101 switch false|7301 always false"},
+		{backendswitch.State{Current: old, Next: &next, Highest: 1}, "7101 always false|7301 always false"},
+		{backendswitch.State{Current: next, Previous: &old, Highest: 1}, "7101 switch true|7301 always false"},
+		{backendswitch.State{Current: next, Highest: 1}, "7101 switch false|7301 always false"},
 	} {
 		must.NoError(t, dir.SetGenerations(step.state))
 		ports, _, err := node.Ports(cfg)

@@ -10,14 +10,14 @@ import (
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
-// ReplayCommitLog is [logdir.ReplayCommitLog] for a stopped node whose data directory the caller has
+// ReplayCommitLog is [partitiondirs.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.
 func ReplayCommitLog(cfg configs.Config, unsafeTruncate bool, log *slog.Logger, images ...*metadata.Image) error {
-	return logdir.ReplayCommitLog(StoppedReplicas(cfg, unsafeTruncate).DirConfig(), log, images...)
+	return partitiondirs.ReplayCommitLog(StoppedReplicas(cfg, unsafeTruncate).DirConfig(), log, images...)
 }
 
 // StoppedReplicas returns the config with which the partitions of a stopped node are opened.
@@ -45,12 +45,12 @@ func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.Topi
 	return replica.ReplayLoglets(StoppedReplicas(cfg, unsafeTruncate), logs.Log, replica.Replay{Read: logs.Read, Images: logs.Images})
 }
 
-// PartitionHistories is [logdir.Histories] for a stopped node.
-func PartitionHistories(cfg configs.Config, log *slog.Logger, images ...*metadata.Image) ([]logdir.Copy, error) {
-	return logdir.Histories(StoppedReplicas(cfg, false).DirConfig(), log, images...)
+// PartitionHistories is [partitiondirs.Histories] for a stopped node.
+func PartitionHistories(cfg configs.Config, log *slog.Logger, images ...*metadata.Image) ([]partitiondirs.Copy, error) {
+	return partitiondirs.Histories(StoppedReplicas(cfg, false).DirConfig(), log, images...)
 }
 
 // RepeatDeletions is [replica.RepeatDeletions] for a stopped node whose data directory the caller has locked.
-func RepeatDeletions(cfg configs.Config, log *slog.Logger, deletions []logdir.Deletion, images ...*metadata.Image) error {
+func RepeatDeletions(cfg configs.Config, log *slog.Logger, deletions []partitiondirs.Deletion, images ...*metadata.Image) error {
 	return replica.RepeatDeletions(StoppedReplicas(cfg, false), log, deletions, images...)
 }

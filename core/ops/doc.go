@@ -1,5 +1,5 @@
 // Package ops holds what a running node offers to operators: the admin listener (admin), the web console (console,
-// impersonation), and the reports behind them and the metrics (status, timeseries, exporter). The packages in backup are the
+// impersonation), and the reports behind them and the metrics (status, timeseries, kafkaexporter). The packages in backup are the
 // client that backs a cluster up.
 //
 // A new page, endpoint or report belongs here. If a Kafka client could compute it, the computation belongs in

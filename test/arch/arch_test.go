@@ -29,8 +29,8 @@ func TestImports(t *testing.T) {
 		{"core/replication/replica", "core/storage/wal", false, ""},
 		{"core/storage/wal", "core/replication/replica", false, "core/replication is above core/storage"},
 		{"core/storage/wal", "core/replication/replica", true, ""},
-		{"core/replication/replica", "core/replication/logdir", false, ""},
-		{"core/replication/logdir", "core/replication/replica", true, "how its partition is replicated"},
+		{"core/replication/replica", "core/replication/partitiondirs", false, ""},
+		{"core/replication/partitiondirs", "core/replication/replica", true, "how its partition is replicated"},
 		{"core/adminclient/health", "core/cluster/acl", false, "what a broker tells a client"},
 		{"core/storage/quarantine", "core/adminclient", false, "above"},
 		{"core/coordinator/group", "core/adminclient/clienterror", false, "above"},
@@ -51,7 +51,7 @@ func TestImports(t *testing.T) {
 		{"consensus", "google.golang.org/grpc", true, "how a plugin is reached"},
 		{"core/kafka/api", "core/storage/log", false, "bypass"},
 		{"core/cluster/metadata", "github.com/twmb/franz-go/pkg/kmsg", false, "shape of a request"},
-		{"core/node/offline", "github.com/spf13/cobra", false, "belong to cmd"},
+		{"core/node/metadatarecovery", "github.com/spf13/cobra", false, "belong to cmd"},
 		{"core/kafka/api", "net/http", false, ""},
 	} {
 		got := whyForbidden(Import{From: tt.from, To: tt.to, Test: tt.test})

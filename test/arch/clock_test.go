@@ -30,7 +30,7 @@ func TestStoredTimesAreTheClusters(t *testing.T) {
 		for i, line := range strings.Split(source, "\n") {
 			code, _, _ := strings.Cut(line, "//")
 			if use := wallClock.FindString(code); use != "" {
-				t.Errorf("%s:%d has %q; date with clock.Cluster.Now and expire by Reached, or list the file here if nothing expires by it", name, i+1, use)
+				t.Errorf("%s:%d has %q; date with clustertime.Cluster.Now and expire by Reached, or list the file here if nothing expires by it", name, i+1, use)
 			}
 		}
 	}

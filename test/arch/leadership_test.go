@@ -15,7 +15,7 @@ func TestEndsOfLeadershipAreListed(t *testing.T) {
 	const page = "docs/adr/0027-an-ill-broker-is-sidelined.md"
 	ends := regexp.MustCompile(`\.TransferLeadership\(|TransferLeadership: (true|handOver)|\.Restart\((why|err|errors\.|fmt\.)|process\.(restart|forceStepDown)\(`)
 	onlyPassOn := paths{
-		"consensus/host/operate.go", "core/cluster/metalog/client.go", "core/cluster/metalog/seat.go", "core/cluster/controller/transfer.go",
+		"consensus/host/operate.go", "core/cluster/backendswitch/client.go", "core/cluster/backendswitch/seat.go", "core/cluster/controller/transfer.go",
 		"core/cluster/observer/contract.go", "core/node/backend/metadata_processes.go", "core/node/backend/process.go", "core/replication/loglet/process.go",
 	}
 	root := os.DirFS("../..")

@@ -46,7 +46,7 @@ var codeRules = []codeRule{{
 	because: "use parse.Address",
 }, {
 	// The demo writes only to its scratch directory.
-	in:      paths{"cmd/quorate", "cmd/internal", "core/node/snapshotfile", "core/node/offline", "!cmd/quorate/demo"},
+	in:      paths{"cmd/quorate", "cmd/internal", "core/node/snapshotfile", "core/node/metadatarecovery", "!cmd/quorate/demo"},
 	code:    regexp.MustCompile(`^(os|root)\.(Create|CreateTemp|WriteFile|OpenFile)\(`),
 	because: "use package atomicfile, which handles pipes, links and owners",
 }}

@@ -4,7 +4,7 @@ package arch
 // folder can be read without those after it.
 var order = []string{
 	"docs", "protocol", "consensus", "plugins",
-	"core/sleep", "core/clock", "core/parse", "core/humanize", "core/storage", "core/cluster", "core/replication", "core/coordinator",
+	"core/sleep", "core/clustertime", "core/parse", "core/humanize", "core/storage", "core/cluster", "core/replication", "core/coordinator",
 	"core/adminclient", "core/kafka", "core/ops", "core/broker", "core/node",
 	"cmd", "test",
 }
@@ -23,8 +23,8 @@ var rules = []rule{{
 	from: paths{"core", "!core/node"},
 	to: paths{
 		"consensus/", "plugins",
-		"!consensus/sdk/datadir", "!consensus/sdk/dialer", "!consensus/sdk/hugepage", "!consensus/sdk/lobby",
-		"!consensus/sdk/monotonic", "!consensus/sdk/tcpwatch", "!consensus/sdk/tlsalert", "!consensus/sdk/watched",
+		"!consensus/sdk/datadir", "!consensus/sdk/dialer", "!consensus/sdk/directbuffer", "!consensus/sdk/lobby",
+		"!consensus/sdk/monotonic", "!consensus/sdk/tcpwatch", "!consensus/sdk/tlslinger", "!consensus/sdk/watched",
 	},
 	because: "a broker knows the contract but no backend, so it runs in tests without processes",
 }, {
@@ -32,13 +32,13 @@ var rules = []rule{{
 	to:   paths{"google.golang.org/grpc", "github.com/hashicorp/go-plugin"}, tests: true,
 	because: "only the host and the SDK know how a plugin is reached",
 }, {
-	from: paths{"core/adminclient"}, to: paths{"core/storage", "core/cluster", "core/replication", "core/coordinator", "!core/cluster/commitstatus"},
-	because: "the operator's client learns only what a broker tells a client; what both sides need is in protocol/adminapi",
+	from: paths{"core/adminclient"}, to: paths{"core/storage", "core/cluster", "core/replication", "core/coordinator", "!core/cluster/commithealth"},
+	because: "the operator's client learns only what a broker tells a client; what both sides need is in protocol/adminrpc",
 }, {
 	from: paths{"core/kafka"}, to: paths{"core/storage/log", "core/storage/wal", "!core/storage/log/"},
 	because: "package replica decides on leadership, epochs and acknowledgements, and a handler must not bypass it",
 }, {
-	from: paths{"core/replication/logdir"}, to: paths{"core/replication", "!core/replication/logdir"}, tests: true,
+	from: paths{"core/replication/partitiondirs"}, to: paths{"core/replication", "!core/replication/partitiondirs"}, tests: true,
 	because: "what becomes of a directory must not depend on how its partition is replicated, and stopped brokers need it too",
 }, {
 	from: paths{"core/storage", "core/cluster/metadata"}, to: paths{"github.com/twmb/franz-go/pkg/kmsg"},

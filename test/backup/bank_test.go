@@ -25,8 +25,8 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -250,7 +250,7 @@ func TestBankFailsWithoutTheHold(t *testing.T) {
 	for range 200 {
 		point := b.backUpWith(func(call string, req kmsg.Request) kmsg.Response {
 			if call == string(backups.Hold) || call == string(backups.Release) {
-				return adminapi.Response(0, []byte("{}"))
+				return adminrpc.Response(0, []byte("{}"))
 			}
 			return distant(call, req)
 		})

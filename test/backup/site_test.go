@@ -31,8 +31,8 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/objectstore"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
@@ -292,7 +292,7 @@ func (s *site) objects(pattern string) []string {
 	return names
 }
 
-// intercepted is a connection whose hook sees each request first, and may answer it. call is the name of a adminapi.Call.
+// intercepted is a connection whose hook sees each request first, and may answer it. call is the name of a adminrpc.Call.
 type intercepted struct {
 	source.Conn
 	hook func(call string, req kmsg.Request) kmsg.Response
@@ -301,7 +301,7 @@ type intercepted struct {
 func (c intercepted) Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	call := ""
 	if logDirs, ok := req.(*kmsg.DescribeLogDirsRequest); ok {
-		call, _ = adminapi.Requested(logDirs)
+		call, _ = adminrpc.Requested(logDirs)
 	}
 	if resp := c.hook(call, req); resp != nil {
 		return resp, nil

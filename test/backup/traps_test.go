@@ -24,8 +24,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/create"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/ops/backup/restore"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -425,7 +425,7 @@ func fullDisk(s *site) {
 func refusing(refused string) func(string, kmsg.Request) kmsg.Response {
 	return func(call string, req kmsg.Request) kmsg.Response {
 		if call == refused {
-			return adminapi.Response(kerr.PolicyViolation.Code, []byte("refused by the test"))
+			return adminrpc.Response(kerr.PolicyViolation.Code, []byte("refused by the test"))
 		}
 		return nil
 	}

@@ -7,20 +7,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
-const recordBytes = workload.RecordBytes
+const recordBytes = benchload.RecordBytes
 
 // An application is a producer and a consumer of one topic.
 type application struct {
 	topic
-	stream *workload.Stream
+	stream *benchload.Stream
 }
 
 // outcome is what one turn measured.
 type outcome struct {
-	workload.Outcome
+	benchload.Outcome
 	cpu       time.Duration // the servers' CPU time
 	megabytes float64       // their memory, if the turn measures it
 	fellBack  string        // why the topic left its backend during the turn
@@ -51,13 +51,13 @@ func (o outcome) p50() float64        { return samples(o.Latencies).median() }
 func (o outcome) p99() float64        { return samples(o.Latencies).p99() }
 func (o outcome) cpuPercent() float64 { return 100 * o.cpu.Seconds() / o.Took.Seconds() }
 
-func (t topic) newProducer() (*kgo.Client, error) { return workload.NewProducer(t.client, t.name) }
+func (t topic) newProducer() (*kgo.Client, error) { return benchload.NewProducer(t.client, t.name) }
 
 // connect starts an application at the end of the topic. The caller must close it.
 func (t topic) connect(ctx context.Context) (*application, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	s, err := workload.OpenStream(ctx, t.client, t.name, recordBytes)
+	s, err := benchload.OpenStream(ctx, t.client, t.name, recordBytes)
 	return &application{topic: t, stream: s}, err
 }
 
@@ -65,16 +65,16 @@ func (a *application) close() { a.stream.Close() }
 
 // paced produces records at a rate per second, and measures the latency of each.
 func (a *application) paced(ctx context.Context, rate, records int) (outcome, error) {
-	return a.measure(ctx, func(ctx context.Context) (workload.Outcome, error) { return a.stream.Paced(ctx, rate, records) })
+	return a.measure(ctx, func(ctx context.Context) (benchload.Outcome, error) { return a.stream.Paced(ctx, rate, records) })
 }
 
 // fullSpeed produces as fast as the server acknowledges.
 func (a *application) fullSpeed(ctx context.Context, d time.Duration) (outcome, error) {
-	return a.measure(ctx, func(ctx context.Context) (workload.Outcome, error) { return a.stream.FullSpeed(ctx, d) })
+	return a.measure(ctx, func(ctx context.Context) (benchload.Outcome, error) { return a.stream.FullSpeed(ctx, d) })
 }
 
 // measure adds the servers' CPU time to the outcome of run.
-func (a *application) measure(ctx context.Context, run func(context.Context) (workload.Outcome, error)) (o outcome, err error) {
+func (a *application) measure(ctx context.Context, run func(context.Context) (benchload.Outcome, error)) (o outcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	o.cpu, err = a.cpuOf(func() (err error) {

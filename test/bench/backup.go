@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 // backupTurn holds the figures of backupCosts by name.
@@ -114,7 +114,7 @@ func (t topic) produceAll(ctx context.Context, records int) error {
 		return err
 	}
 	defer producer.Close()
-	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < records })
+	_, err = benchload.Flood(ctx, producer, func(n int) bool { return n < records })
 	return err
 }
 
@@ -130,6 +130,6 @@ func (t topic) saveAll(ctx context.Context, records int, name string) error {
 		return err
 	}
 	w := bufio.NewWriterSize(file, 1<<20)
-	err = workload.Drain(ctx, consumer, records, func(r *kgo.Record) { _, _ = w.Write(r.Value) }) // Flush returns the error
+	err = benchload.Drain(ctx, consumer, records, func(r *kgo.Record) { _, _ = w.Write(r.Value) }) // Flush returns the error
 	return errors.Join(err, w.Flush(), file.Sync(), file.Close())
 }

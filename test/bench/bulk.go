@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 // bulkLoad is producers that batch, and send as fast as the server acknowledges. A field that is zero has its usual value.
@@ -108,7 +108,7 @@ func (b bulkLoad) run(ctx context.Context, t topic) (o outcome, err error) {
 }
 
 // exchange produces for a turn, and waits until every consumer has every record.
-func (b bulkLoad) exchange(ctx context.Context, producers, consumers clients, values [][]byte) (workload.Outcome, error) {
+func (b bulkLoad) exchange(ctx context.Context, producers, consumers clients, values [][]byte) (benchload.Outcome, error) {
 	began := time.Now()
 	all, ctx := errgroup.WithContext(ctx)
 	writers, producing := errgroup.WithContext(ctx) // producing ends when Wait returns
@@ -133,11 +133,11 @@ func (b bulkLoad) exchange(ctx context.Context, producers, consumers clients, va
 					leashes[i].Release(int64(records))
 				}
 			}
-			return workload.Drain(ctx, consumer, int(total.Load())-consumed, func(*kgo.Record) {})
+			return benchload.Drain(ctx, consumer, int(total.Load())-consumed, func(*kgo.Record) {})
 		})
 	}
 	err := all.Wait()
-	return workload.Outcome{Records: int(total.Load()), Took: time.Since(began)}, err
+	return benchload.Outcome{Records: int(total.Load()), Took: time.Since(began)}, err
 }
 
 func (b bulkLoad) produceForATurn(ctx context.Context, producer *kgo.Client, values [][]byte, leashes []*semaphore.Weighted) (records int, err error) {

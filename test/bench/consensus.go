@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 var (
 	backends = []string{"etcd-raft", "hashicorp-raft"}
 	// mechanisms are the values of quorate.replication.
-	mechanisms = append([]string{load.ISR}, backends...)
+	mechanisms = append([]string{verifiableload.ISR}, backends...)
 )
 
 // shortTurn is enough for a median.
@@ -61,11 +61,11 @@ func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row
 			continue
 		}
 		r := topicRow(backend, name, f, turns)
-		r.reference, r.theirs, r.baselines = load.ISR, f.values(outcomes[load.ISR]), inBaselines(backend, f, outcomes)
+		r.reference, r.theirs, r.baselines = verifiableload.ISR, f.values(outcomes[verifiableload.ISR]), inBaselines(backend, f, outcomes)
 		rows = append(rows, r)
 	}
-	if baselines := inBaselines(load.ISR, f, outcomes); len(baselines) > 0 {
-		r := topicRow(load.ISR, name, f, outcomes[load.ISR])
+	if baselines := inBaselines(verifiableload.ISR, f, outcomes); len(baselines) > 0 {
+		r := topicRow(verifiableload.ISR, name, f, outcomes[verifiableload.ISR])
 		r.baselines, r.target = baselines, target{}
 		rows = append(rows, r)
 	}

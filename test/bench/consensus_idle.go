@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -20,7 +20,7 @@ func consensusIdle(ctx context.Context, r *runner) (rows []row, err error) {
 		return nil, err
 	}
 	defer s.stop()
-	t, err := s.on(load.ISR).newTopic(ctx, idlePartitions)
+	t, err := s.on(verifiableload.ISR).newTopic(ctx, idlePartitions)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (t topic) moveAndRestart(ctx context.Context) error {
 		return err
 	}
 	plugins := 2 // for the metadata and for the topic
-	if t.mechanism == load.ISR {
+	if t.mechanism == verifiableload.ISR {
 		plugins = 1
 	}
 	return errors.Join(t.awaitPlugins(ctx, plugins), t.awaitIdle(ctx))

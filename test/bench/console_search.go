@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 const (
@@ -29,7 +29,7 @@ func consoleSearch(ctx context.Context, r *runner) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := workload.OpenStream(ctx, s.client, written.name, recordBytes)
+	stream, err := benchload.OpenStream(ctx, s.client, written.name, recordBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (s *server) filledTopic(ctx context.Context) (topic, error) {
 		return t, err
 	}
 	defer producer.Close()
-	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < searchedRecords })
+	_, err = benchload.Flood(ctx, producer, func(n int) bool { return n < searchedRecords })
 	return t, err
 }
 

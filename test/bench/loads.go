@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 // A scenario is a load: something that applications do.
@@ -127,7 +127,7 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 		return outcome{}, err
 	}
 	defer consumer.Close()
-	cpu, err := t.cpuOf(func() error { return workload.Drain(ctx, consumer, records, func(*kgo.Record) {}) })
+	cpu, err := t.cpuOf(func() error { return benchload.Drain(ctx, consumer, records, func(*kgo.Record) {}) })
 	return outcome{Records: records, Took: time.Since(began), cpu: cpu}, err
 }
 
@@ -141,7 +141,7 @@ func (t topic) preload(ctx context.Context, records int) error {
 		return err
 	}
 	defer producer.Close()
-	if _, err := workload.Flood(ctx, producer, func(n int) bool { return n < records }); err != nil {
+	if _, err := benchload.Flood(ctx, producer, func(n int) bool { return n < records }); err != nil {
 		return err
 	}
 	return t.awaitIdle(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -79,11 +79,11 @@ func (f fleet) connect(ctx context.Context) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	return workload.Drain(ctx, f.consumer, len(f.producers)*int(f.partitions), func(*kgo.Record) {})
+	return benchload.Drain(ctx, f.consumer, len(f.producers)*int(f.partitions), func(*kgo.Record) {})
 }
 
 // paced lets the producers take turns, and measures each record from when it was due until the consumer has it.
-func (f fleet) paced(ctx context.Context, rate int) (workload.Outcome, error) {
+func (f fleet) paced(ctx context.Context, rate int) (benchload.Outcome, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	records, began := recordsInATurn(rate), time.Now()
@@ -103,9 +103,9 @@ func (f fleet) paced(ctx context.Context, rate int) (workload.Outcome, error) {
 		}
 	}()
 	var latencies []float64
-	err := workload.Drain(ctx, f.consumer, records, func(r *kgo.Record) {
+	err := benchload.Drain(ctx, f.consumer, records, func(r *kgo.Record) {
 		age := time.Since(began) - time.Duration(binary.BigEndian.Uint64(r.Value))
 		latencies = append(latencies, 1000*age.Seconds())
 	})
-	return workload.Outcome{Records: records, Took: time.Since(began), Latencies: latencies}, errors.Join(err, context.Cause(ctx))
+	return benchload.Outcome{Records: records, Took: time.Since(began), Latencies: latencies}, errors.Join(err, context.Cause(ctx))
 }

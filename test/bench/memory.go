@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -56,7 +56,7 @@ func fillPartitions(ctx context.Context, s *server) error {
 		return err
 	}
 	defer producer.Close()
-	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < idlePartitions })
+	_, err = benchload.Flood(ctx, producer, func(n int) bool { return n < idlePartitions })
 	return err
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/network"
 )
@@ -76,7 +76,7 @@ func (a *arena) produce(ctx context.Context, mechanism string) error {
 	if err = errors.Join(err, a.brokers.AwaitSpread(step, mechanism)); err != nil {
 		return err
 	}
-	w, err := lab.StartLoad(ctx, load.Config{
+	w, err := lab.StartLoad(ctx, verifiableload.Config{
 		Bootstrap: a.brokers, Topic: mechanism, Partitions: network.Nodes, Rate: outageRate, Padding: recordBytes, Patient: true,
 	})
 	if err == nil {

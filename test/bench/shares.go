@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 const (
@@ -66,7 +66,7 @@ func workOffBacklog(ctx context.Context, t topic) (o outcome, err error) {
 	if err := awaitAssigned(ctx, producer, group); err != nil {
 		return o, err
 	}
-	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < shareRecords })
+	_, err = benchload.Flood(ctx, producer, func(n int) bool { return n < shareRecords })
 	if err = errors.Join(err, t.awaitIdle(ctx)); err != nil {
 		return o, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/storage/objectstore"
@@ -69,7 +69,7 @@ func (t topic) fill(ctx context.Context, records int) error {
 		return err
 	}
 	defer client.Close()
-	if _, err := workload.Flood(ctx, client, func(n int) bool { return n < records }); err != nil {
+	if _, err := benchload.Flood(ctx, client, func(n int) bool { return n < records }); err != nil {
 		return err
 	}
 	err = lab.Await(ctx, "the upload of "+t.name, func(ctx context.Context) (bool, string) {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/objectstore"
 )
@@ -87,7 +87,7 @@ func (t topic) readInSlices(ctx context.Context, readers int) error {
 				return err
 			}
 			defer consumer.Close()
-			return workload.Drain(ctx, consumer, each, func(*kgo.Record) {})
+			return benchload.Drain(ctx, consumer, each, func(*kgo.Record) {})
 		})
 	}
 	return g.Wait()

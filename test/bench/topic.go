@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 // topic is a topic with a replica on every node of a server.
@@ -35,7 +35,7 @@ func (t topic) create(ctx context.Context) error {
 	settings := map[string]*string{}
 	maps.Copy(settings, t.settings)
 	if t.mechanism != "" {
-		settings[load.ReplicationSetting] = &t.mechanism
+		settings[verifiableload.ReplicationSetting] = &t.mechanism
 	}
 	return t.admin(func(admin *kadm.Client) error {
 		_, err := admin.CreateTopic(ctx, int32(t.partitions), int16(len(t.pids)), settings, t.name)
@@ -81,7 +81,7 @@ func (t topic) watched(ctx context.Context, turn func() (outcome, error)) (o out
 		return o, err
 	}
 	defer client.Close()
-	why, err := load.Replication{Client: client, Topic: t.name, Mechanism: t.mechanism}.Watch(ctx, func() (err error) {
+	why, err := verifiableload.Replication{Client: client, Topic: t.name, Mechanism: t.mechanism}.Watch(ctx, func() (err error) {
 		o, err = turn()
 		return err
 	})
@@ -96,7 +96,7 @@ func (t topic) astray(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer client.Close()
-	return load.Replication{Client: client, Topic: t.name, Mechanism: t.mechanism}.Astray(ctx)
+	return verifiableload.Replication{Client: client, Topic: t.name, Mechanism: t.mechanism}.Astray(ctx)
 }
 
 // delete deletes the topic, which must be the only one on its backend, and waits until that backend has stopped. It

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -38,9 +38,9 @@ func TestAsideFollowsACLs(t *testing.T) {
 		{[]acl.Binding{cluster(acl.Alter), topic(acl.Delete)}, nil, noTopic, nil},
 	} {
 		b.setACLs(t, tt.rules...)
-		_, list := adminapi.ListAside.Do(b.ctx, alice, "")
-		_, read := adminapi.ReadAside.Do(b.ctx, alice, adminapi.Cursor{Name: name})
-		_, remove := adminapi.RemoveAside.Do(b.ctx, alice, name)
+		_, list := adminrpc.ListAside.Do(b.ctx, alice, "")
+		_, read := adminrpc.ReadAside.Do(b.ctx, alice, adminrpc.Cursor{Name: name})
+		_, remove := adminrpc.RemoveAside.Do(b.ctx, alice, name)
 		if !errors.Is(list, tt.list) || !errors.Is(read, tt.read) || !errors.Is(remove, tt.remove) {
 			t.Errorf("with %v: list: %v; read: %v; remove: %v", tt.rules, list, read, remove)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestScrubAndSkipFollowACLs(t *testing.T) {
@@ -27,12 +27,12 @@ func TestScrubAndSkipFollowACLs(t *testing.T) {
 		{[]acl.Binding{cluster(acl.Alter), topic(acl.Delete)}, nil, nil, nil},
 	} {
 		b.setACLs(t, tt.rules...)
-		_, list := adminapi.ListDamage.Do(b.ctx, alice, "orders")
-		_, scrub := adminapi.StartScrub.Do(b.ctx, alice, adminapi.ScrubOrder{Topic: "orders"})
-		if _, some := adminapi.StartScrub.Do(b.ctx, alice, adminapi.ScrubOrder{Partitions: map[string][]int32{"orders": {0}}}); !errors.Is(some, tt.scrub) {
+		_, list := adminrpc.ListDamage.Do(b.ctx, alice, "orders")
+		_, scrub := adminrpc.StartScrub.Do(b.ctx, alice, adminrpc.ScrubOrder{Topic: "orders"})
+		if _, some := adminrpc.StartScrub.Do(b.ctx, alice, adminrpc.ScrubOrder{Partitions: map[string][]int32{"orders": {0}}}); !errors.Is(some, tt.scrub) {
 			t.Errorf("with %v: scrub of a partition: %v", tt.rules, some)
 		}
-		_, skip := adminapi.SkipDamage.Do(b.ctx, alice, adminapi.PartitionRange{Topic: "orders"})
+		_, skip := adminrpc.SkipDamage.Do(b.ctx, alice, adminrpc.PartitionRange{Topic: "orders"})
 		if !errors.Is(list, tt.list) || !errors.Is(scrub, tt.scrub) || !errors.Is(skip, tt.skip) {
 			t.Errorf("with %v: list: %v; scrub: %v; skip: %v", tt.rules, list, scrub, skip)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -33,7 +33,7 @@ func setOne(ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceTyp
 func awaitBlocked(ctx context.Context, t *testing.T, client *kgo.Client, want string) {
 	t.Helper()
 	awaitTrue(ctx, t, "the blocked dead letters "+want, func() bool {
-		report, err := adminapi.Describe.Do(ctx, client.SeedBrokers()[0], struct{}{})
+		report, err := adminrpc.Describe.Do(ctx, client.SeedBrokers()[0], struct{}{})
 		must.NoError(t, err)
 		return fmt.Sprint(report.DeadLetters) == want
 	})

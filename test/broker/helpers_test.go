@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 // frameOf returns a request's length-prefixed wire form.
@@ -20,6 +20,6 @@ func heap() int {
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
 	}
 	metrics.Read(in)
-	lent := hugepage.Buffers.Lent() * hugepage.BufferSize
+	lent := directbuffer.Buffers.Lent() * directbuffer.BufferSize
 	return (int(in[0].Value.Uint64()+in[1].Value.Uint64()+in[2].Value.Uint64()) + lent) >> 20
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"

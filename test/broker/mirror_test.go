@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -49,7 +49,7 @@ func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*b
 
 func keyed() *kgo.Record { return &kgo.Record{Topic: "orders", Key: []byte("k"), Value: []byte("v")} }
 
-func order[Req, Resp any](m mirrored, call adminapi.Call[Req, Resp], req Req) error {
+func order[Req, Resp any](m mirrored, call adminrpc.Call[Req, Resp], req Req) error {
 	_, err := call.Do(m.ctx, m.root.SeedBrokers()[0], req)
 	return err
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/controller"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -202,7 +202,7 @@ func TestForgottenTransaction(t *testing.T) {
 			commitOffsetInTransaction(ctx, t, producer)
 			must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("later")}).FirstErr())
 			aborted := func() int {
-				report, err := adminapi.Describe.Do(ctx, client.SeedBrokers()[0], struct{}{})
+				report, err := adminrpc.Describe.Do(ctx, client.SeedBrokers()[0], struct{}{})
 				must.NoError(t, err)
 				return len(report.Forgotten)
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -30,7 +30,7 @@ func (c tally) operate(ctx context.Context, args ...string) string {
 	return out
 }
 
-func (c tally) asideOn(ctx context.Context, n *lab.Node) (entries []adminapi.Aside) {
+func (c tally) asideOn(ctx context.Context, n *lab.Node) (entries []adminrpc.Aside) {
 	c.t.Helper()
 	must.NoError(c.t, json.Unmarshal([]byte(c.operate(ctx, "aside", "list", "--node", fmt.Sprint(n.ID), "-o", "json")), &entries))
 	return entries
@@ -39,7 +39,7 @@ func (c tally) asideOn(ctx context.Context, n *lab.Node) (entries []adminapi.Asi
 // wantAside checks that a node has one entry of a topic, with the records from an offset on, and returns its name.
 func (c tally) wantAside(ctx context.Context, n *lab.Node, topic string, from int) string {
 	c.t.Helper()
-	entries := slices.DeleteFunc(c.asideOn(ctx, n), func(e adminapi.Aside) bool { return e.Topic != topic })
+	entries := slices.DeleteFunc(c.asideOn(ctx, n), func(e adminrpc.Aside) bool { return e.Topic != topic })
 	if len(entries) != 1 {
 		c.t.Fatalf("node %d has set aside %+v, want one entry of %s", n.ID, entries, topic)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -62,7 +62,7 @@ func (c tally) wantUnlabeledRecordsKept(ctx context.Context, backend string) {
 			return os.IsNotExist(err), n.TopicsDir(backend)
 		}))
 		entries := c.asideOn(ctx, n)
-		if got := slices.ContainsFunc(entries, func(e adminapi.Aside) bool { return e.Kind == adminapi.BackendLog }); got != want {
+		if got := slices.ContainsFunc(entries, func(e adminrpc.Aside) bool { return e.Kind == adminrpc.BackendLog }); got != want {
 			t.Errorf("node %d has set aside %+v; want a backend's log: %t", n.ID, entries, want)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -166,12 +166,12 @@ func (c tally) wantUnreadLogSetAside(ctx context.Context, n *lab.Node, backend s
 	size := diskUse(c.t, filepath.Join(n.TopicsDir(backend), "current"))
 	offline(ctx, c.t, []*lab.Node{n}, 0, "cannot be read", "recover", "--yes", "--i-understand-that-data-may-be-lost")
 	out, errs, err := c.Run(ctx, "aside", "list", "--data-dir", n.DataDir(), "-o", "json")
-	var entries []adminapi.Aside
+	var entries []adminrpc.Aside
 	if err := errors.Join(err, json.Unmarshal([]byte(out), &entries)); err != nil {
 		c.t.Fatalf("quorate aside list: %v\n%s", err, errs)
 	}
-	if !slices.ContainsFunc(entries, func(e adminapi.Aside) bool {
-		return e.Kind == adminapi.BackendLog && strings.Contains(e.Name, backend) && diskUse(c.t, filepath.Join(n.DataDir(), e.Name)) == size
+	if !slices.ContainsFunc(entries, func(e adminrpc.Aside) bool {
+		return e.Kind == adminrpc.BackendLog && strings.Contains(e.Name, backend) && diskUse(c.t, filepath.Join(n.DataDir(), e.Name)) == size
 	}) {
 		c.t.Errorf("the node has set aside %+v, want the log of %s with %d bytes", entries, backend, size)
 	}

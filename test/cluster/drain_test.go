@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -81,7 +81,7 @@ func TestDrainShowsSetAsideData(t *testing.T) {
 		Drained [1]struct {
 			Checked  bool
 			Complete bool `json:"aside_complete"`
-			Aside    []adminapi.Aside
+			Aside    []adminrpc.Aside
 		}
 	}
 	drain := func() {

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -103,7 +103,7 @@ func flood(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) erro
 		opts = append(opts, kgo.SeedBrokers(c.Bootstrap()...))
 		return kgo.NewClient(opts...)
 	}
-	producer, err := workload.NewProducer(connect, topic)
+	producer, err := benchload.NewProducer(connect, topic)
 	if err != nil {
 		return err
 	}
@@ -121,8 +121,8 @@ func flood(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) erro
 		read <- records
 	}()
 	began := time.Now()
-	written, err := workload.Flood(ctx, producer, func(int) bool { return time.Since(began) < *fullLoadTime })
+	written, err := benchload.Flood(ctx, producer, func(int) bool { return time.Since(began) < *fullLoadTime })
 	consumer.Close()
-	t.Logf("%s: %d records written at %.0f MB/s, %d read", topic, written, float64(written)*workload.RecordBytes/1e6/time.Since(began).Seconds(), <-read)
+	t.Logf("%s: %d records written at %.0f MB/s, %d read", topic, written, float64(written)*benchload.RecordBytes/1e6/time.Since(began).Seconds(), <-read)
 	return err
 }

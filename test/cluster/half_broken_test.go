@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/sleep"
@@ -83,7 +83,7 @@ func keepWriting(ctx context.Context, t *testing.T, c *lab.Cluster, backend stri
 	for _, mechanism := range []string{lab.ISR, backend} {
 		must.NoError(t, c.CreateTopic(ctx, c.Node(1), mechanism, 3, 3, map[string]*string{lab.ReplicationSetting: &mechanism}))
 		must.NoError(t, c.AwaitReplication(ctx, mechanism, mechanism))
-		l, err := load.New(load.Config{Bootstrap: c.Bootstrap(), Topic: mechanism, Partitions: 3, Rate: 15})
+		l, err := verifiableload.New(verifiableload.Config{Bootstrap: c.Bootstrap(), Topic: mechanism, Partitions: 3, Rate: 15})
 		must.NoError(t, err)
 		ended := make(chan error, 1)
 		go func() { ended <- l.Run(t.Context()) }()

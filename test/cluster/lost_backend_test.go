@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/localsnapshot"
+	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -411,7 +411,7 @@ func TestRestoreFromAnOutdatedCopy(t *testing.T) {
 
 	t.Log("without a copy, the restore needs a file")
 	c.stopEach(ctx, n)
-	kept, err := localsnapshot.Read(n.DataDir())
+	kept, err := recoverysnapshot.Read(n.DataDir())
 	must.NoError(t, err)
 	if _, ok := kept.Image.Topic("late"); !ok {
 		t.Error("the copy lacks the topic that was kept")

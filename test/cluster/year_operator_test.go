@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/adminclient/health"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // try runs a command as the administrator. It returns the standard output even if the command fails.
@@ -123,7 +123,7 @@ func (y *year) removeOldLogs(ctx context.Context, topics ...string) {
 	y.awaitHealthy(ctx)
 	y.must(y.c.AwaitSettled(ctx))
 	var entries []struct {
-		adminapi.Aside
+		adminrpc.Aside
 		Node int `json:"node"`
 	}
 	y.must(json.Unmarshal([]byte(y.quorate(ctx, "aside list -o json")), &entries))

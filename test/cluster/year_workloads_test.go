@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 const (
@@ -67,7 +67,7 @@ func (y *year) startWorkloads(ctx context.Context) {
 // startFlow writes two records a second. The writer may belong to the mirror's source.
 func (y *year) startFlow(topic string, writer application, padding int) {
 	patience := []kgo.Opt{kgo.FetchMaxWait(2 * time.Second), kgo.MetadataMinAge(250 * time.Millisecond)} // saves CPU
-	records, err := lab.StartLoad(y.t.Context(), load.Config{
+	records, err := lab.StartLoad(y.t.Context(), verifiableload.Config{
 		Bootstrap: writer.bootstrap, Options: append(writer.login(), patience...), Patient: true,
 		Topic: topic, Partitions: yearPartitions, Rate: 2, Padding: padding,
 	})

@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
 

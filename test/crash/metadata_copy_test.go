@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/localsnapshot"
+	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -34,19 +34,19 @@ func TestPowerCutsLeaveACopyOfTheMetadata(t *testing.T) {
 
 	rnd := rand.New(rand.NewPCG(*seed, 19))
 	kept, cuts := uint64(1), 0
-	must.NoError(t, localsnapshot.Replace(data, imageAt(kept)))
+	must.NoError(t, recoverysnapshot.Replace(data, imageAt(kept)))
 	for range 10 { // each round loses other pages
 		for changes, done := 0, false; !done; changes++ {
 			next := kept + 1
 			lossy.allow(changes)
-			done = localsnapshot.Replace(data, imageAt(next)) == nil
+			done = recoverysnapshot.Replace(data, imageAt(next)) == nil
 			lossy.cut()
 			_, err := lossy.lose(rnd)
 			must.NoError(t, err)
 			lossy.allow(-1)
 			cuts++
 
-			found, err := localsnapshot.Read(data)
+			found, err := recoverysnapshot.Read(data)
 			must.NoError(t, err)
 			if index := found.Image.Index; index != next && (done || index != kept) {
 				t.Fatalf("after %d changes the copy has entry %d; the old one had %d, and the write succeeded: %t", changes, index, kept, done)
@@ -62,7 +62,7 @@ func TestPowerCutsLeaveACopyOfTheMetadata(t *testing.T) {
 // checkCopy expects the node's copy of the metadata to be whole after a power cut, and no older than after the last one.
 func (w *world) checkCopy() {
 	w.t.Helper()
-	found, err := localsnapshot.Read(w.node.DataDir())
+	found, err := recoverysnapshot.Read(w.node.DataDir())
 	if errors.Is(err, fs.ErrNotExist) && w.copied == 0 {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -64,7 +64,7 @@ type franz struct {
 func startFranz(t *testing.T, p plan) application {
 	f := &franz{plan: p, producers: map[string]*lab.Workload{}, consumers: map[string]*lab.Consumers{}}
 	for _, topic := range p.topics {
-		w, err := lab.StartLoad(t.Context(), load.Config{Bootstrap: p.brokers, Topic: topic, Partitions: Nodes, Rate: rate, Padding: padding, Patient: true})
+		w, err := lab.StartLoad(t.Context(), verifiableload.Config{Bootstrap: p.brokers, Topic: topic, Partitions: Nodes, Rate: rate, Padding: padding, Patient: true})
 		must.NoError(t, err)
 		t.Cleanup(func() { w.Stop(t.Context()) }) // closes the clients after a failure
 		f.producers[topic] = w

@@ -34,7 +34,7 @@ type compoundGuard struct {
 	edits       []string
 }
 
-// switchGuards uphold the invariants in core/cluster/metalog/DESIGN.md. The sweep tests them.
+// switchGuards uphold the invariants in core/cluster/backendswitch/DESIGN.md. The sweep tests them.
 var switchGuards = []compoundGuard{
 	// One generation may change the image.
 	{"nothing changes during a freeze", "when copy", []string{

@@ -24,7 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -143,7 +143,7 @@ func onDisk(n *lab.Node, topic string, partition int32) (size int64) {
 }
 
 // awaitTiered waits until the whole topic is in the store, and the replicas have only its tail.
-func (s site) awaitTiered(topic string) (tiers []adminapi.TieredPartition) {
+func (s site) awaitTiered(topic string) (tiers []adminrpc.TieredPartition) {
 	s.t.Helper()
 	client := s.client()
 	await(s.t, "the upload of "+topic, func(ctx context.Context) (bool, any) {

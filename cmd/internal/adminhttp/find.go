@@ -18,8 +18,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
@@ -83,7 +83,7 @@ func withoutObservers(found []admin.ConsensusStatus) []admin.ConsensusStatus {
 
 func knownObserver(statuses []admin.ConsensusStatus, node int32) bool {
 	return slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool {
-		return slices.ContainsFunc(s.Observers, func(o backendswitch.Observer) bool { return o.Broker == node })
+		return slices.ContainsFunc(s.Observers, func(o switchstatus.Observer) bool { return o.Broker == node })
 	})
 }
 

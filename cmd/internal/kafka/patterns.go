@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // ReadPatterns splits a flag's values at commas, except within the braces or brackets of a regular expression.

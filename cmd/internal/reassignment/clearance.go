@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const doNotErase = "do not erase %s, which may have the only intact copy of some records"
@@ -23,7 +23,7 @@ type clearance struct {
 	// Checked reports that each partition that has left the broker has a replica elsewhere that was read and found intact.
 	Checked bool `json:"checked"`
 	// Aside lists the broker's set-aside data, which a drain does not move.
-	Aside []adminapi.Aside `json:"aside"`
+	Aside []adminrpc.Aside `json:"aside"`
 	// AsideComplete is false if the broker may have more set-aside data, for example because it is down.
 	AsideComplete bool `json:"aside_complete"`
 }
@@ -88,7 +88,7 @@ func (c *cluster) verifyDrain(ctx context.Context, cmd *cobra.Command, drained d
 
 // clearanceOf returns the clearance of a broker whose own checks have ended with checkErr.
 func (c *cluster) clearanceOf(ctx context.Context, broker int32, checkErr error) clearance {
-	result := clearance{Broker: broker, Checked: checkErr == nil, Aside: []adminapi.Aside{}}
+	result := clearance{Broker: broker, Checked: checkErr == nil, Aside: []adminrpc.Aside{}}
 	if errors.Is(checkErr, errDown) {
 		return result
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 var (
@@ -37,7 +37,7 @@ func (c *cluster) checkCopies(ctx context.Context, emptied drain, progress *prog
 			return err
 		}
 		for _, done := range scrubs {
-			if errors.Is(done.err, adminapi.ErrUnsupported) || errors.Is(done.err, kerr.ClusterAuthorizationFailed) {
+			if errors.Is(done.err, adminrpc.ErrUnsupported) || errors.Is(done.err, kerr.ClusterAuthorizationFailed) {
 				return errCannotCheck
 			}
 			due.note(done)
@@ -58,9 +58,9 @@ type attempt struct {
 func (c *cluster) movedOff(ctx context.Context, s *snapshot, emptied drain) (unchecked, error) {
 	listed, complete := map[key]bool{}, true
 	for _, id := range emptied {
-		var moved adminapi.MovedOff
+		var moved adminrpc.MovedOff
 		err := c.ask(ctx, "list the partitions that have moved", func(ctx context.Context, controller kmsg.Requestor) (err error) {
-			if moved, err = adminapi.ListMovedOff.Do(ctx, controller, id); errors.Is(err, adminapi.ErrUnsupported) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			if moved, err = adminrpc.ListMovedOff.Do(ctx, controller, id); errors.Is(err, adminrpc.ErrUnsupported) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 				return nil
 			}
 			return err
@@ -108,7 +108,7 @@ func (u unchecked) assign(s *snapshot) (scrubs []*scrub) {
 func (u unchecked) note(s *scrub) {
 	damaged, listed := map[key]bool{}, 0
 	for _, d := range s.state.Damage {
-		if d.State != adminapi.Repaired {
+		if d.State != adminrpc.Repaired {
 			damaged[key{d.Topic, d.Partition}], listed = true, listed+1
 		}
 	}
@@ -149,7 +149,7 @@ func (u unchecked) err(emptied drain) error {
 type scrub struct {
 	broker  int32
 	keys    []key
-	state   adminapi.Scrub
+	state   adminrpc.Scrub
 	movedAt time.Time
 	err     error // why it proves nothing
 }
@@ -180,16 +180,16 @@ func (c *cluster) follow(ctx context.Context, scrubs []*scrub, progress *progres
 
 // update starts a scrub, or asks for its progress.
 func (c *cluster) update(ctx context.Context, s *scrub) {
-	var next adminapi.Scrub
+	var next adminrpc.Scrub
 	if s.state.ID == 0 {
-		next, s.err = call(ctx, c, s.broker, adminapi.StartScrub, adminapi.ScrubOrder{Partitions: byTopic(s.keys)})
+		next, s.err = call(ctx, c, s.broker, adminrpc.StartScrub, adminrpc.ScrubOrder{Partitions: byTopic(s.keys)})
 	} else {
-		next, s.err = call(ctx, c, s.broker, adminapi.DescribeScrub, s.state.ID)
+		next, s.err = call(ctx, c, s.broker, adminrpc.DescribeScrub, s.state.ID)
 	}
 	s.err = cmp.Or(s.err, s.observe(time.Now(), next, c.timeout))
 }
 
-func (s *scrub) observe(now time.Time, next adminapi.Scrub, timeout time.Duration) error {
+func (s *scrub) observe(now time.Time, next adminrpc.Scrub, timeout time.Duration) error {
 	if s.movedAt.IsZero() || next.BytesRead != s.state.BytesRead || next.ReplicasRead != s.state.ReplicasRead || next.Unrepaired < s.state.Unrepaired {
 		s.movedAt = now
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -29,7 +29,7 @@ var errDown = errors.New("it is down")
 func (c *cluster) patience() time.Duration { return min(c.timeout, brokerPatience) }
 
 // call asks one broker, once.
-func call[Req, Resp any](ctx context.Context, c *cluster, broker int32, what adminapi.Call[Req, Resp], req Req) (Resp, error) {
+func call[Req, Resp any](ctx context.Context, c *cluster, broker int32, what adminrpc.Call[Req, Resp], req Req) (Resp, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.patience())
 	defer cancel()
 	resp, err := what.Do(ctx, c.client.Broker(int(broker)), req)
@@ -48,7 +48,7 @@ func (c *cluster) awaitOwnChecks(ctx context.Context, broker int32, progress *pr
 	}
 	watch := checkWatch{patience: c.patience(), index: index, movedAt: time.Now()}
 	for {
-		left, err := call(ctx, c, broker, adminapi.CountLeftovers, struct{}{})
+		left, err := call(ctx, c, broker, adminrpc.CountLeftovers, struct{}{})
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (c *cluster) indexFor(ctx context.Context, broker int32) (index uint64, unf
 		switch index = v.Index; {
 		case !slices.ContainsFunc(brokers, func(b adminclient.Broker) bool { return b.ID == broker && !b.Fenced }):
 			unfit = errDown
-		case errors.Is(err, adminapi.ErrUnsupported):
+		case errors.Is(err, adminrpc.ErrUnsupported):
 			unfit = err
 		case v.Sidelined[broker] != "":
 			unfit = errors.New(v.Sidelined[broker])
@@ -91,11 +91,11 @@ func (c *cluster) indexFor(ctx context.Context, broker int32) (index uint64, unf
 type checkWatch struct {
 	patience time.Duration
 	index    uint64 // of the metadata that has the moves
-	last     adminapi.Leftovers
+	last     adminrpc.Leftovers
 	movedAt  time.Time
 }
 
-func (w *checkWatch) observe(now time.Time, left adminapi.Leftovers) (done bool, _ error) {
+func (w *checkWatch) observe(now time.Time, left adminrpc.Leftovers) (done bool, _ error) {
 	applied := left.Index >= w.index && left.Open == 0
 	if applied && (left.Unchecked != w.last.Unchecked || left.Steps != w.last.Steps) {
 		w.last, w.movedAt = left, now
@@ -114,10 +114,10 @@ func (w *checkWatch) observe(now time.Time, left adminapi.Leftovers) (done bool,
 }
 
 // listAside returns as much of a broker's set-aside data as it can learn.
-func (c *cluster) listAside(ctx context.Context, broker int32) (entries []adminapi.Aside, complete bool) {
-	entries = []adminapi.Aside{}
+func (c *cluster) listAside(ctx context.Context, broker int32) (entries []adminrpc.Aside, complete bool) {
+	entries = []adminrpc.Aside{}
 	for after := ""; len(entries) < maxAside; after = entries[len(entries)-1].Name {
-		page, err := call(ctx, c, broker, adminapi.ListAside, after)
+		page, err := call(ctx, c, broker, adminrpc.ListAside, after)
 		if err != nil || len(page) == 0 {
 			return entries, err == nil
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // wantEnd calls step once a second, for up to an hour, and checks when and why it ends the wait.
@@ -37,7 +37,7 @@ func textOf(done bool, err error) string {
 }
 
 func TestOnlyChecksThatProgressAreAwaited(t *testing.T) {
-	type left = adminapi.Leftovers
+	type left = adminrpc.Leftovers
 	for want, at := range map[string]func(second int) left{
 		"never":                         func(s int) left { return left{Index: 5, Unchecked: 1, Steps: s / 9} },
 		"900 done":                      func(s int) left { return left{Index: 5, Unchecked: 100 - s/9} },
@@ -53,7 +53,7 @@ func TestOnlyChecksThatProgressAreAwaited(t *testing.T) {
 }
 
 func TestOnlyScrubsThatProgressAreAwaited(t *testing.T) {
-	type state = adminapi.Scrub
+	type state = adminrpc.Scrub
 	for want, at := range map[string]func(second int) state{
 		"never":                     func(s int) state { return state{BytesRead: int64(s / 60)} },
 		"600 done":                  func(s int) state { return state{ReplicasRead: 2, Unrepaired: 10 - s/60, Done: s == 600} },
@@ -93,20 +93,20 @@ func TestOnlyMovesThatWillEndAreAwaited(t *testing.T) {
 
 // Broker 3 is down, and broker 4 is not in sync.
 func TestAnyIntactReplicaWillDo(t *testing.T) {
-	damage := func(state adminapi.DamageState, topic string, unrepaired int) func(*scrub) {
+	damage := func(state adminrpc.DamageState, topic string, unrepaired int) func(*scrub) {
 		return func(s *scrub) {
-			s.state.Damage, s.state.Unrepaired = []adminapi.Damage{{Topic: topic, State: state}}, unrepaired
+			s.state.Damage, s.state.Unrepaired = []adminrpc.Damage{{Topic: topic, State: state}}, unrepaired
 		}
 	}
-	intact, damaged, silent := func(*scrub) {}, damage(adminapi.NoCopy, "t", 1), func(s *scrub) { s.err = errors.New("it does not answer") }
+	intact, damaged, silent := func(*scrub) {}, damage(adminrpc.NoCopy, "t", 1), func(s *scrub) { s.err = errors.New("it does not answer") }
 	for name, tt := range map[string]struct {
 		outcomes []func(*scrub) // of brokers 1 and 2, as far as they are asked
 		want     string
 	}{
 		"the first":              {[]func(*scrub){intact}, "<nil>"},
-		"repaired":               {[]func(*scrub){damage(adminapi.Repaired, "t", 0)}, "<nil>"},
-		"damage elsewhere":       {[]func(*scrub){damage(adminapi.NoCopy, "other", 1)}, "<nil>"},
-		"more than is listed":    {[]func(*scrub){damage(adminapi.NoCopy, "other", 2), intact}, "<nil>"},
+		"repaired":               {[]func(*scrub){damage(adminrpc.Repaired, "t", 0)}, "<nil>"},
+		"damage elsewhere":       {[]func(*scrub){damage(adminrpc.NoCopy, "other", 1)}, "<nil>"},
+		"more than is listed":    {[]func(*scrub){damage(adminrpc.NoCopy, "other", 2), intact}, "<nil>"},
 		"the second":             {[]func(*scrub){silent, intact}, "<nil>"},
 		"damaged, and no answer": {[]func(*scrub){damaged, silent}, "t-0: broker 1: its replica is damaged\nstart broker 5,"},
 		"no answers":             {[]func(*scrub){silent, silent}, "t-0: broker 2: it does not answer\nstart the brokers that are down"},
@@ -133,7 +133,7 @@ func TestAnyIntactReplicaWillDo(t *testing.T) {
 func TestNextStep(t *testing.T) {
 	for want, c := range map[string]clearance{
 		"to remove a drained node":                 {Broker: 4, Checked: true, AsideComplete: true},
-		"set-aside data does not move":             {Broker: 4, Checked: true, AsideComplete: true, Aside: make([]adminapi.Aside, 1)},
+		"set-aside data does not move":             {Broker: 4, Checked: true, AsideComplete: true, Aside: make([]adminrpc.Aside, 1)},
 		"before you erase broker 4, stop it":       {Broker: 4, Checked: true},
 		"run quorate cluster scrub before you era": {Broker: 4},
 	} {

@@ -14,7 +14,7 @@ const crashBytes = 1 << 20
 // crashWithoutReader lets a panicking process exit even if nothing reads stderr.
 // Otherwise the runtime would block while printing the stack traces, with every goroutine
 // stopped. Terminals are left unchanged. Errors are ignored: they matter only for such a
-// crash, since everything else is written through a asynclog.Writer.
+// crash, since everything else is written through a asyncstderr.Writer.
 func crashWithoutReader(stderr *os.File) {
 	fd := int(stderr.Fd())
 	var s unix.Stat_t

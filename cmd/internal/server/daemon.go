@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/sdk/asynclog"
+	"github.com/quorate/quorate/consensus/sdk/asyncstderr"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -27,7 +27,7 @@ const flushWait = 5 * time.Second
 // daemon replaces the process's stdout and stderr for a node. Writing to them never blocks
 // or fails, whether or not anything reads them.
 type daemon struct {
-	stdout, stderr *asynclog.Writer
+	stdout, stderr *asyncstderr.Writer
 	terminal       bool                        // stderr is a terminal
 	log            atomic.Pointer[configs.Log] // the log format; nil until the config is read
 	// hangups receives SIGHUP.
@@ -44,8 +44,8 @@ func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
 	// by plugins.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	crashWithoutReader(os.Stderr)
-	d.stderr = asynclog.New(os.Stderr, d.missing)
-	d.stdout = asynclog.New(os.Stdout, func(uint64) []byte { return nil })
+	d.stderr = asyncstderr.New(os.Stderr, d.missing)
+	d.stdout = asyncstderr.New(os.Stdout, func(uint64) []byte { return nil })
 	debug.SetTraceback("crash") // SIGABRT: the usual exit code 2 would look like a bad config file
 	cmd.SetOut(d.stdout)
 	cmd.SetErr(d.stderr)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // The client library accepts only these limits for the time that a broker takes to answer.
@@ -23,19 +23,19 @@ type broker struct {
 	timeout time.Duration
 }
 
-func call[Req, Resp any](ctx context.Context, b broker, c adminapi.Call[Req, Resp], req Req) (Resp, error) {
+func call[Req, Resp any](ctx context.Context, b broker, c adminrpc.Call[Req, Resp], req Req) (Resp, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	resp, err := c.Do(ctx, b, req)
-	if refusal, ok := errors.AsType[*adminapi.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*adminrpc.Refusal](err); ok {
 		return resp, clienterror.New(refusal.Message, err)
 	}
 	return resp, err
 }
 
-func (b broker) list(ctx context.Context) (all []adminapi.Aside, err error) {
+func (b broker) list(ctx context.Context) (all []adminrpc.Aside, err error) {
 	for after := ""; ; after = all[len(all)-1].Name {
-		next, err := call(ctx, b, adminapi.ListAside, after)
+		next, err := call(ctx, b, adminrpc.ListAside, after)
 		if err != nil || len(next) == 0 {
 			return all, err
 		}
@@ -43,11 +43,11 @@ func (b broker) list(ctx context.Context) (all []adminapi.Aside, err error) {
 	}
 }
 
-func (b broker) read(ctx context.Context, _ adminapi.Aside, at adminapi.Cursor) (adminapi.Page, error) {
-	return call(ctx, b, adminapi.ReadAside, at)
+func (b broker) read(ctx context.Context, _ adminrpc.Aside, at adminrpc.Cursor) (adminrpc.Page, error) {
+	return call(ctx, b, adminrpc.ReadAside, at)
 }
 
 func (b broker) remove(ctx context.Context, name string) error {
-	_, err := call(ctx, b, adminapi.RemoveAside, name)
+	_, err := call(ctx, b, adminrpc.RemoveAside, name)
 	return err
 }

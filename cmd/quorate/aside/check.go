@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // check refuses to produce records that the topic would delete, or that would undo later writes. The operator removes
@@ -87,7 +87,7 @@ func checkAgreed(topic string, provisional map[string]string, checksExpiry bool)
 
 // forkIn returns the offset from which a partition was written after the entry was cut from it, or math.MaxInt64.
 func (e entry) forkIn(to target) int64 {
-	if e.Kind != adminapi.Records || e.Offsets == nil || e.Topic != to.topic || e.Partition != to.partition {
+	if e.Kind != adminrpc.Records || e.Offsets == nil || e.Topic != to.topic || e.Partition != to.partition {
 		return math.MaxInt64
 	}
 	return e.Offsets.Start

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestRecordsThatWouldExpire(t *testing.T) {
@@ -99,7 +99,7 @@ type clockBroker struct {
 
 func (b clockBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 	body, err := json.Marshal(diagnosis.View{Time: b.time})
-	return adminapi.Response(b.code, body), err
+	return adminrpc.Response(b.code, body), err
 }
 
 func TestAgeIsJudgedByTheLaterClock(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/quarantine"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // directory is a node's data directory. Only a removal locks it, so a read-only copy can be listed and read.
@@ -27,9 +27,9 @@ func openDirectory(path string) (directory, error) {
 	return directory{path, id, quarantine.New(disk.OS{}, path, slog.New(slog.DiscardHandler))}, err
 }
 
-func (d directory) list(context.Context) ([]adminapi.Aside, error) { return d.store.List() }
+func (d directory) list(context.Context) ([]adminrpc.Aside, error) { return d.store.List() }
 
-func (d directory) read(_ context.Context, e adminapi.Aside, at adminapi.Cursor) (adminapi.Page, error) {
+func (d directory) read(_ context.Context, e adminrpc.Aside, at adminrpc.Cursor) (adminrpc.Page, error) {
 	return d.store.Read(e, at)
 }
 

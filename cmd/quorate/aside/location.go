@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // maxResponse admits the largest batch in base64.
@@ -21,15 +21,15 @@ const maxResponse = 256 << 20
 
 // node is a running broker or the directory of a stopped one.
 type node interface {
-	list(ctx context.Context) ([]adminapi.Aside, error)
-	read(ctx context.Context, e adminapi.Aside, at adminapi.Cursor) (adminapi.Page, error)
+	list(ctx context.Context) ([]adminrpc.Aside, error)
+	read(ctx context.Context, e adminrpc.Aside, at adminrpc.Cursor) (adminrpc.Page, error)
 	remove(ctx context.Context, name string) error
 }
 
 // entry is one item of set-aside data on a node.
 type entry struct {
 	Node int32 `json:"node"`
-	adminapi.Aside
+	adminrpc.Aside
 
 	on node
 }

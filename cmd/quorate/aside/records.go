@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
 // eachBatch calls f with an entry's batches and its log start offset, and returns the number of damaged bytes.
 func (e entry) eachBatch(ctx context.Context, f func(b record.Batch, start int64) error) (damaged int64, err error) {
-	for at := (&adminapi.Cursor{Name: e.Name}); at != nil && ctx.Err() == nil; {
+	for at := (&adminrpc.Cursor{Name: e.Name}); at != nil && ctx.Err() == nil; {
 		page, err := e.on.read(ctx, e.Aside, *at)
 		if err != nil {
 			return damaged, clienterror.Of(fmt.Sprintf("read from node %d", e.Node), err)

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func newRemove(where *location) *cobra.Command {
@@ -41,7 +41,7 @@ and the Delete permission on the topic.`,
 func (inv *inventory) choose(names []string) (chosen []entry, err error) {
 	if len(names) == 0 {
 		for _, e := range inv.entries {
-			if e.Reason == adminapi.AwaitsCheck {
+			if e.Reason == adminrpc.AwaitsCheck {
 				return nil, fmt.Errorf("%s on node %d may be the only intact copy, and goes by itself once a remaining replica is checked; wait for that, or name the entries", e.Name, e.Node)
 			}
 		}

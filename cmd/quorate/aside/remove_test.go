@@ -3,11 +3,11 @@ package aside
 import (
 	"testing"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestUncheckedReplicaIsRemovedOnlyByName(t *testing.T) {
-	inv := &inventory{entries: []entry{{Name: "cut"}, {Name: "moved", Reason: adminapi.AwaitsCheck}}}
+	inv := &inventory{entries: []entry{{Name: "cut"}, {Name: "moved", Reason: adminrpc.AwaitsCheck}}}
 	if chosen, err := inv.choose(nil); err == nil {
 		t.Errorf("--all chose %v", chosen)
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient/records"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // scanLimits let a scan read a partition of any size.
@@ -72,7 +72,7 @@ func (t target) now(ctx context.Context) (time.Time, error) {
 // Kafka's, or if the client may not describe the cluster.
 func laterTime(ctx context.Context, broker kmsg.Requestor) (time.Time, error) {
 	view, err := diagnosis.Describe.Do(ctx, broker, struct{}{})
-	if err != nil && !errors.Is(err, adminapi.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if err != nil && !errors.Is(err, adminrpc.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return time.Time{}, err
 	}
 	if own := time.Now(); own.After(view.Time) {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/create"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 func newCreate(f *flags) *cobra.Command {

@@ -1,4 +1,4 @@
-// Package bench implements `quorate bench`. Package workload generates the load and measures it.
+// Package bench implements `quorate bench`. Package benchload generates the load and measures it.
 package bench
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -70,8 +70,8 @@ func (f *runFlags) check() error {
 }
 
 // tell prints progress lines.
-func (f *runFlags) tell(w io.Writer) func(workload.Progress) {
-	return func(p workload.Progress) { fmt.Fprintln(w, p.Line()) }
+func (f *runFlags) tell(w io.Writer) func(benchload.Progress) {
+	return func(p benchload.Progress) { fmt.Fprintln(w, p.Line()) }
 }
 
 // result is what a workload measured.

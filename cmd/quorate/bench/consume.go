@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/adminclient"
 )
 
@@ -40,7 +40,7 @@ no consumer group: the partitions are distributed over the connections.`,
 			}); err != nil {
 				return cli.Quietly(cmd.Context(), err)
 			}
-			r, err := workload.Consume(cmd.Context(), workload.ConsumeConfig{
+			r, err := benchload.Consume(cmd.Context(), benchload.ConsumeConfig{
 				Topic: args[0], FromEnd: offset == "end", Records: f.records, Duration: f.duration, Warmup: f.warmup,
 				Connections: f.connections, PartitionBytes: int32(partition), FetchBytes: int32(fetch),
 				Timeout: f.conn.Timeout, ServerPIDs: f.pids, Client: f.conn.NewClient,

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 )
 
 func newEndToEnd() *cobra.Command {
@@ -26,8 +26,8 @@ is the time from when it should have been sent until a consumer has it.`,
 				return cli.Usagef("e2e needs a --rate: without one, records queue in the client and the queue would be measured")
 			case f.acks == "0":
 				return cli.Usagef("e2e needs acknowledgements: --acks all or 1")
-			case f.record < workload.MinEndToEndBytes:
-				return cli.Usagef("--record-size is %d; e2e marks each record with %d bytes", f.record, workload.MinEndToEndBytes)
+			case f.record < benchload.MinEndToEndBytes:
+				return cli.Usagef("--record-size is %d; e2e marks each record with %d bytes", f.record, benchload.MinEndToEndBytes)
 			}
 			c, err := f.config(cmd, args[0])
 			if err != nil {
@@ -36,7 +36,7 @@ is the time from when it should have been sent until a consumer has it.`,
 			if err := f.ping(cmd.Context()); err != nil {
 				return cli.Quietly(cmd.Context(), err)
 			}
-			r, err := workload.EndToEnd(cmd.Context(), c)
+			r, err := benchload.EndToEnd(cmd.Context(), c)
 			if err != nil {
 				return f.failed(cmd.Context(), err)
 			}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 // produceFlags are the flags of workloads that produce.
@@ -42,7 +42,7 @@ func (f *produceFlags) register(cmd *cobra.Command) {
 	flags.Var(&f.request, "request-size", "maximum size of a request")
 	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	flags.Int64Var(&f.keys, "keys", 0, "number of different keys; the key's hash chooses the partition, as in Kafka (0: no keys, all partitions in turn)")
-	flags.StringVar(&f.distribution, "key-distribution", workload.Uniform, "`distribution` of the keys: uniform, zipf or sequential")
+	flags.StringVar(&f.distribution, "key-distribution", benchload.Uniform, "`distribution` of the keys: uniform, zipf or sequential")
 	cli.Keywords(cmd, "acks", "compression", "key-distribution")
 }
 
@@ -56,7 +56,7 @@ func (f *produceFlags) check() error {
 	if err := cli.OneOf("compression", f.compression, "none", "gzip", "snappy", "lz4", "zstd"); err != nil {
 		return err
 	}
-	if err := cli.OneOf("key-distribution", f.distribution, workload.Uniform, workload.Zipf, workload.Sequential); err != nil {
+	if err := cli.OneOf("key-distribution", f.distribution, benchload.Uniform, benchload.Zipf, benchload.Sequential); err != nil {
 		return err
 	}
 	switch {
@@ -75,17 +75,17 @@ func (f *produceFlags) check() error {
 }
 
 // config is the workload that the flags describe.
-func (f *produceFlags) config(cmd *cobra.Command, topic string) (workload.ProduceConfig, error) {
+func (f *produceFlags) config(cmd *cobra.Command, topic string) (benchload.ProduceConfig, error) {
 	configs, err := kafka.ParseSettings("--config ", f.topicConfigs)
 	if err != nil {
-		return workload.ProduceConfig{}, err
+		return benchload.ProduceConfig{}, err
 	}
 	mechanism, err := f.mechanism(configs)
 	if err != nil {
-		return workload.ProduceConfig{}, err
+		return benchload.ProduceConfig{}, err
 	}
-	return workload.ProduceConfig{
-		Topic:       workload.Topic{Name: topic, Partitions: f.partitions, Replicas: f.replicas, Configs: configs, Replication: mechanism},
+	return benchload.ProduceConfig{
+		Topic:       benchload.Topic{Name: topic, Partitions: f.partitions, Replicas: f.replicas, Configs: configs, Replication: mechanism},
 		RecordBytes: int(f.record), Rate: f.rate, Records: f.records, Duration: f.duration, Warmup: f.warmup,
 		Acks: map[string]int16{"all": -1, "-1": -1, "1": 1, "0": 0}[f.acks], Connections: f.connections, InFlight: f.inFlight,
 		BatchBytes: int(f.batch), RequestBytes: int(f.request), Compression: f.compression,
@@ -98,12 +98,12 @@ func (f *produceFlags) config(cmd *cobra.Command, topic string) (workload.Produc
 // mechanism returns the replication that --replication or --config asks for, or "".
 func (f *produceFlags) mechanism(configs map[string]*string) (string, error) {
 	mechanism := cli.Keyword(f.replication)
-	setting := configs[load.ReplicationSetting]
+	setting := configs[verifiableload.ReplicationSetting]
 	if setting == nil {
 		return mechanism, nil
 	}
 	if mechanism != "" && mechanism != cli.Keyword(*setting) {
-		return "", cli.Usagef("--replication %s contradicts --config %s=%s; omit one of them", mechanism, load.ReplicationSetting, *setting)
+		return "", cli.Usagef("--replication %s contradicts --config %s=%s; omit one of them", mechanism, verifiableload.ReplicationSetting, *setting)
 	}
 	return cli.Keyword(*setting), nil
 }
@@ -133,7 +133,7 @@ not idempotent: if a response is lost, the batch is sent again and may be stored
 			if err := f.ping(cmd.Context()); err != nil {
 				return cli.Quietly(cmd.Context(), err)
 			}
-			r, err := workload.Produce(cmd.Context(), c)
+			r, err := benchload.Produce(cmd.Context(), c)
 			if err != nil {
 				return f.failed(cmd.Context(), err)
 			}

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/parse"
 )
@@ -24,7 +24,7 @@ func newSink() *cobra.Command {
 			if err != nil {
 				return cli.Usagef("--listen %w", err)
 			}
-			sink, err := workload.NewSink(at.String())
+			sink, err := benchload.NewSink(at.String())
 			if err != nil {
 				return clienterror.New(listen+" cannot be bound: "+clienterror.Reason(err), err)
 			}

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/health"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -166,7 +166,7 @@ func printHealth(w io.Writer, r health.Report, brief bool) error {
 	if r.Log == nil || len(r.Log.Observers) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", backendswitch.DescribeObservers(r.Log.Observers))
+	_, err := fmt.Fprintf(w, "\n%s\n", switchstatus.DescribeObservers(r.Log.Observers))
 	return err
 }
 

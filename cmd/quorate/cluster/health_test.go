@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/health"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 )
 
 func TestHealthTableHasAProblemPerLine(t *testing.T) {
 	var got strings.Builder
-	log := &backendswitch.Overview{Observers: []backendswitch.Observer{{Broker: 4}}}
+	log := &switchstatus.Overview{Observers: []switchstatus.Observer{{Broker: 4}}}
 	err := printHealth(&got, health.Report{Log: log, Findings: []health.Finding{
 		{Rule: "min-isr", State: health.OK},
 		{Rule: "full-isr", State: health.Failed, Problems: []string{"a", "b", "c", "d", "e"}},

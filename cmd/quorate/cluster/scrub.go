@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 
 func newScrub() *cobra.Command {
 	conn, out := &kafka.Connection{}, &output.Flag{}
-	var order adminapi.ScrubOrder
+	var order adminrpc.ScrubOrder
 	cmd := &cobra.Command{
 		Use:   "scrub [TOPIC]",
 		Short: "Read every replica from its disk now, and repair what is damaged",
@@ -78,7 +78,7 @@ type brokers struct {
 	timeout time.Duration
 }
 
-func ask[Req, Resp any](ctx context.Context, b brokers, id int32, call adminapi.Call[Req, Resp], req Req) (Resp, error) {
+func ask[Req, Resp any](ctx context.Context, b brokers, id int32, call adminrpc.Call[Req, Resp], req Req) (Resp, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	return call.Do(ctx, b.client.Broker(int(id)), req)
@@ -91,7 +91,7 @@ type scrubReport struct {
 
 type brokerScrub struct {
 	Broker int32 `json:"broker"`
-	adminapi.Scrub
+	adminrpc.Scrub
 }
 
 // planScrub lists the brokers that have replicas of a topic, or all except those that are down and empty.
@@ -131,17 +131,17 @@ func isEmpty(ctx context.Context, client *kgo.Client, broker int32) bool {
 	details, err := adminclient.LookupTopics(ctx, kadm.NewClient(client))
 	empty := err == nil && details.Error() == nil
 	details.EachPartition(func(p kadm.PartitionDetail) { empty = empty && !slices.Contains(p.Replicas, broker) })
-	return empty && replication.CheckAllVisible(ctx, client) == nil
+	return empty && replicationstatus.CheckAllVisible(ctx, client) == nil
 }
 
 // follow starts the scrub on each broker, and returns when all have ended or failed.
-func (r *scrubReport) follow(ctx context.Context, via brokers, order adminapi.ScrubOrder, progress io.Writer) error {
+func (r *scrubReport) follow(ctx context.Context, via brokers, order adminrpc.ScrubOrder, progress io.Writer) error {
 	pending := map[int32]bool{}
 	for _, b := range r.Brokers {
 		pending[b.Broker] = b.Error == ""
 	}
 	for shown := (time.Time{}); ; {
-		var sum adminapi.Scrub
+		var sum adminrpc.Scrub
 		done := true
 		for i := range r.Brokers {
 			b := &r.Brokers[i]
@@ -165,13 +165,13 @@ func (r *scrubReport) follow(ctx context.Context, via brokers, order adminapi.Sc
 }
 
 // update starts the scrub or asks for its progress, and reports whether the broker answered.
-func (b *brokerScrub) update(ctx context.Context, via brokers, order adminapi.ScrubOrder) bool {
-	var next adminapi.Scrub
+func (b *brokerScrub) update(ctx context.Context, via brokers, order adminrpc.ScrubOrder) bool {
+	var next adminrpc.Scrub
 	var err error
 	if b.ID == 0 {
-		next, err = ask(ctx, via, b.Broker, adminapi.StartScrub, order)
+		next, err = ask(ctx, via, b.Broker, adminrpc.StartScrub, order)
 	} else {
-		next, err = ask(ctx, via, b.Broker, adminapi.DescribeScrub, b.ID)
+		next, err = ask(ctx, via, b.Broker, adminrpc.DescribeScrub, b.ID)
 	}
 	if err != nil {
 		b.Error = err.Error()

@@ -16,12 +16,12 @@ import (
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func newSkipDamage() *cobra.Command {
 	conn := &kafka.Connection{}
-	var target adminapi.PartitionRange
+	var target adminrpc.PartitionRange
 	var offsets string
 	cmd := &cobra.Command{
 		Use:   "skip-damage TOPIC --partition N --offsets FIRST-LAST",
@@ -65,7 +65,7 @@ the Alter permission on the cluster and the Delete permission on the topic.`,
 	return cmd
 }
 
-func skipDamage(ctx context.Context, via brokers, replicas []int32, target adminapi.PartitionRange) error {
+func skipDamage(ctx context.Context, via brokers, replicas []int32, target adminrpc.PartitionRange) error {
 	damage, err := damageIn(ctx, via, replicas, target)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func skipDamage(ctx context.Context, via brokers, replicas []int32, target admin
 		return fmt.Errorf("%s are not known to be damaged; see quorate cluster health", target)
 	}
 	for _, id := range replicas {
-		if _, err := ask(ctx, via, id, adminapi.SkipDamage, target); err != nil {
+		if _, err := ask(ctx, via, id, adminrpc.SkipDamage, target); err != nil {
 			return clienterror.Of(fmt.Sprintf("skip damage on broker %d", id), err)
 		}
 	}
@@ -82,7 +82,7 @@ func skipDamage(ctx context.Context, via brokers, replicas []int32, target admin
 		if damage, err = damageIn(ctx, via, replicas, target); err != nil || len(damage) == 0 {
 			return err
 		}
-		if d := damage[0]; !slices.ContainsFunc(damage, func(d adminapi.Damage) bool { return d.State == adminapi.Repairing }) {
+		if d := damage[0]; !slices.ContainsFunc(damage, func(d adminrpc.Damage) bool { return d.State == adminrpc.Repairing }) {
 			return fmt.Errorf("%s are still damaged on broker %d: %s", d.PartitionRange, d.Broker, cmp.Or(d.Obstacle, "--offsets must include all of them"))
 		}
 		if err := sleep.OrError(ctx, pollPause); err != nil {
@@ -92,13 +92,13 @@ func skipDamage(ctx context.Context, via brokers, replicas []int32, target admin
 }
 
 // damageIn returns the replicas' damage that overlaps target.
-func damageIn(ctx context.Context, via brokers, replicas []int32, target adminapi.PartitionRange) (damage []adminapi.Damage, err error) {
+func damageIn(ctx context.Context, via brokers, replicas []int32, target adminrpc.PartitionRange) (damage []adminrpc.Damage, err error) {
 	for _, id := range replicas {
-		all, err := ask(ctx, via, id, adminapi.ListDamage, target.Topic)
+		all, err := ask(ctx, via, id, adminrpc.ListDamage, target.Topic)
 		if err != nil {
 			return nil, clienterror.Of(fmt.Sprintf("ask broker %d, which may have a good copy", id), err)
 		}
-		damage = append(damage, slices.DeleteFunc(all.Ranges, func(d adminapi.Damage) bool { return !d.Overlaps(target) })...)
+		damage = append(damage, slices.DeleteFunc(all.Ranges, func(d adminrpc.Damage) bool { return !d.Overlaps(target) })...)
 	}
 	return damage, nil
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/internal/storecleanup"
+	"github.com/quorate/quorate/cmd/internal/pluginstorecleanup"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -40,7 +40,7 @@ func (r *run) clusterOptions(v visit, name string) lab.Options {
 		options.WorkDir = "." // arguments and options may hold relative paths
 	}
 	if contender.onStore() {
-		options.Ended = storecleanup.ClearStores
+		options.Ended = pluginstorecleanup.ClearStores
 	}
 	if contender.InProcess {
 		options.Flags = []string{"--backend-in-process"}
@@ -195,7 +195,7 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 	for role, u := range used {
 		r.note(v, "idle_"+role, 100*u.cpu.Seconds()/idle.Seconds())
 	}
-	return r.underLoad(ctx, v, c, "steady-load", rate, func(ctx context.Context, l *load.Load) error {
+	return r.underLoad(ctx, v, c, "steady-load", rate, func(ctx context.Context, l *verifiableload.Load) error {
 		_, _, before := l.Figures(time.Now())
 		used, err := r.usageDuring(ctx, v, c, underLoad)
 		if err != nil {
@@ -214,7 +214,7 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 }
 
 // underLoad runs do while records are written to a new topic and read, and records any violated guarantees.
-func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
+func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *verifiableload.Load) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 	if err := createOnController(ctx, c, topic); err != nil {
@@ -224,8 +224,8 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 }
 
 // whileLoaded is like underLoad, for an empty topic of one partition that already exists.
-func (r *run) whileLoaded(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
-	l, err := load.New(load.Config{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: 1, Rate: rate})
+func (r *run) whileLoaded(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *verifiableload.Load) error) error {
+	l, err := verifiableload.New(verifiableload.Config{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: 1, Rate: rate})
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (r *run) whileLoaded(ctx context.Context, v visit, c *lab.Cluster, topic st
 	if err == nil {
 		_, err = l.Settle(ctx)
 	}
-	if broken := l.Broken(); broken != (load.Faults{}) { // takes precedence over any later failure
+	if broken := l.Broken(); broken != (verifiableload.Faults{}) { // takes precedence over any later failure
 		err = nil
 		r.result.Faults = append(r.result.Faults, Fault{
 			Contender: v.contender, Round: v.round, During: v.key(topic),

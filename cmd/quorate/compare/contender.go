@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/plugincatalog"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/node/backend"
@@ -156,5 +156,5 @@ func uniqueLabel(all []Contender, label string) string {
 
 // taken reports whether a label already heads a column.
 func taken(all []Contender, label string) bool {
-	return label == load.ISR || slices.ContainsFunc(all, func(c Contender) bool { return c.Label == label })
+	return label == verifiableload.ISR || slices.ContainsFunc(all, func(c Contender) bool { return c.Label == label })
 }

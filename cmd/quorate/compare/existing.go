@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -51,11 +51,11 @@ type existing struct {
 // existingContenders returns a contender for each name of a backend.
 func existingContenders(names []string) (out []Contender, _ error) {
 	for _, name := range names {
-		if strings.EqualFold(name, load.ISR) {
-			return nil, cli.Usagef("%s is always measured; name two backends, or one twice", load.ISR)
+		if strings.EqualFold(name, verifiableload.ISR) {
+			return nil, cli.Usagef("%s is always measured; name two backends, or one twice", verifiableload.ISR)
 		}
 		if strings.ContainsAny(name, "/?:") {
-			return nil, cli.Usagef("an existing cluster runs only the backends in its nodes' config files: name each as in %s, without a path or options", load.ReplicationSetting)
+			return nil, cli.Usagef("an existing cluster runs only the backends in its nodes' config files: name each as in %s, without a path or options", verifiableload.ReplicationSetting)
 		}
 		out = append(out, Contender{Label: uniqueLabel(out, name), Argument: name, Backend: name})
 	}
@@ -119,20 +119,20 @@ func refusal(what string, err error) error {
 // topicSettings keeps the cluster's defaults from favouring a mechanism, or from refusing the records.
 func topicSettings(mechanism string) map[string]*string {
 	return map[string]*string{
-		load.ReplicationSetting: &mechanism,
-		"min.insync.replicas":   new("2"),
-		"durability.sync":       new("always"), // as every backend does
-		"cleanup.policy":        new("delete"), // the records have no keys
-		"compression.type":      new("producer"),
-		"max.message.bytes":     new("1048588"),
-		"retention.ms":          new("3600000"), // frees the disks after a run that was killed
+		verifiableload.ReplicationSetting: &mechanism,
+		"min.insync.replicas":             new("2"),
+		"durability.sync":                 new("always"), // as every backend does
+		"cleanup.policy":                  new("delete"), // the records have no keys
+		"compression.type":                new("producer"),
+		"max.message.bytes":               new("1048588"),
+		"retention.ms":                    new("3600000"), // frees the disks after a run that was killed
 	}
 }
 
 // measureExisting measures the records of a visit on a new topic, and deletes that.
 func (r *run) measureExisting(ctx context.Context, v visit) (err error) {
 	e, column := r.existing, r.result.columnOf(v)
-	topic := load.Replication{Client: e.client, Topic: fmt.Sprintf("%s-%d-%d", e.prefix, v.round+1, column+1), Mechanism: load.ISR}
+	topic := verifiableload.Replication{Client: e.client, Topic: fmt.Sprintf("%s-%d-%d", e.prefix, v.round+1, column+1), Mechanism: verifiableload.ISR}
 	if !v.again {
 		topic.Mechanism = r.result.Contenders[v.contender].Backend
 	}
@@ -153,7 +153,7 @@ func (r *run) measureExisting(ctx context.Context, v visit) (err error) {
 }
 
 // create waits for its answer even after Ctrl-C. Otherwise the deletion could overtake it.
-func (e *existing) create(ctx context.Context, topic load.Replication, partitions int) error {
+func (e *existing) create(ctx context.Context, topic verifiableload.Replication, partitions int) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.connection.Timeout)
 	defer cancel()
 	created, err := kadm.NewClient(e.client).CreateTopic(ctx, int32(partitions), replicas, topicSettings(topic.Mechanism), topic.Topic)
@@ -164,7 +164,7 @@ func (e *existing) create(ctx context.Context, topic load.Replication, partition
 }
 
 // await waits until every broker knows the topic, and the topic is on its mechanism.
-func (e *existing) await(ctx context.Context, topic load.Replication) error {
+func (e *existing) await(ctx context.Context, topic verifiableload.Replication) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	if err := e.awaitBrokers(ctx, topic.Topic, true); err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 const (
@@ -152,7 +152,7 @@ func (b *testbed) impair(ctx context.Context, i impairment) error {
 		}
 	}
 	return b.watched(ctx, i.key, []string{i.key}, func() error {
-		return b.run.whileLoaded(ctx, b.visit, b.cluster, i.key, impairedRate, func(ctx context.Context, l *load.Load) error {
+		return b.run.whileLoaded(ctx, b.visit, b.cluster, i.key, impairedRate, func(ctx context.Context, l *verifiableload.Load) error {
 			l.Mark()
 			if err := i.cause(b.cluster, leader, b.controller); err != nil {
 				return err

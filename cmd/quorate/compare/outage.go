@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 // outageRate is the load's rate during outages, high enough to measure a gap to within a few milliseconds.
@@ -45,7 +45,7 @@ func (r *run) measureCut(ctx context.Context, v visit) error {
 // measureOutages causes each outage in turn.
 func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error {
 	if !r.result.Contenders[v.contender].InProcess { // an in-process backend has no process to kill
-		err := r.underLoad(ctx, v, c, "outage_plugin", outageRate, func(ctx context.Context, l *load.Load) error {
+		err := r.underLoad(ctx, v, c, "outage_plugin", outageRate, func(ctx context.Context, l *verifiableload.Load) error {
 			return r.killController(ctx, v, c, l)
 		})
 		if err != nil {
@@ -64,7 +64,7 @@ func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error
 }
 
 func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way outage) error {
-	err := r.underLoad(ctx, v, c, way.measure, outageRate, func(ctx context.Context, l *load.Load) error {
+	err := r.underLoad(ctx, v, c, way.measure, outageRate, func(ctx context.Context, l *verifiableload.Load) error {
 		gap, err := c.FailLeader(ctx, way.failure, way.measure, l)
 		if err == nil {
 			r.note(v, way.measure, gap.Seconds())
@@ -79,7 +79,7 @@ func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way ou
 
 // killController kills the backend's process on the active controller, and measures how long
 // topic creation and record acknowledgements are stalled.
-func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *load.Load) error {
+func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *verifiableload.Load) error {
 	controller, err := c.AwaitController(ctx)
 	if err != nil {
 		return err

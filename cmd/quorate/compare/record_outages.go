@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -52,9 +52,9 @@ func (b *testbed) leader(ctx context.Context, topic string, preferred *lab.Node)
 }
 
 // outage notes the longest time without an acknowledgement while disturb runs.
-func (b *testbed) outage(ctx context.Context, topic string, disturb func(context.Context, *load.Load) (time.Duration, error)) error {
+func (b *testbed) outage(ctx context.Context, topic string, disturb func(context.Context, *verifiableload.Load) (time.Duration, error)) error {
 	return b.watched(ctx, topic, []string{topic}, func() error {
-		return b.run.whileLoaded(ctx, b.visit, b.cluster, topic, outageRate, func(ctx context.Context, l *load.Load) error {
+		return b.run.whileLoaded(ctx, b.visit, b.cluster, topic, outageRate, func(ctx context.Context, l *verifiableload.Load) error {
 			l.Mark()
 			gap, err := disturb(ctx, l)
 			if err != nil {
@@ -75,7 +75,7 @@ func (b *testbed) slowFollower(ctx context.Context) error {
 		b.run.omissions = append(b.run.omissions, b.visit.remark(slowTopic, why))
 		return nil
 	}
-	return b.outage(ctx, slowTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
+	return b.outage(ctx, slowTopic, func(ctx context.Context, l *verifiableload.Load) (time.Duration, error) {
 		b.gate.Delay(slowSync)
 		err := sleep.OrError(ctx, slowFor)
 		b.gate.Delay(0)
@@ -112,7 +112,7 @@ func (b *testbed) freezeFollower(ctx context.Context) error {
 	if leader == b.victim {
 		follower = b.bystander
 	}
-	return b.outage(ctx, freezeTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
+	return b.outage(ctx, freezeTopic, func(ctx context.Context, l *verifiableload.Load) (time.Duration, error) {
 		thaw, err := follower.Freeze()
 		if err != nil {
 			return 0, err
@@ -134,7 +134,7 @@ func (b *testbed) killLeader(ctx context.Context) error {
 	if _, err := b.leader(ctx, killTopic, b.victim); err != nil {
 		return err
 	}
-	return b.outage(ctx, killTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
+	return b.outage(ctx, killTopic, func(ctx context.Context, l *verifiableload.Load) (time.Duration, error) {
 		return b.cluster.FailLeader(ctx, lab.Killed, killTopic, l)
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/consensus/consensustest/fsyncpause"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -52,12 +52,12 @@ func (r *run) newTestbed(v visit, name string) (*testbed, lab.Options) {
 	contender := r.result.Contenders[v.contender]
 	b := &testbed{run: r, visit: v, mechanism: contender.Backend}
 	if v.again {
-		b.mechanism = load.ISR
+		b.mechanism = verifiableload.ISR
 	} else if contender.Path != "" {
 		b.mechanism = host.External
 	}
 	options := r.clusterOptions(v, name)
-	options.Kafka[load.ReplicationSetting] = b.mechanism
+	options.Kafka[verifiableload.ReplicationSetting] = b.mechanism
 	// The default commit log would still be growing, and filling its new files with zeros, when the turn ends.
 	options.Kafka["wal.segment.bytes"], options.Kafka["wal.size.bytes"] = 16<<20, 64<<20
 	return b, options
@@ -77,7 +77,7 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 		return fmt.Errorf("start three brokers: %w\n%s", err, b.cluster.Logs(10))
 	}
 	err = b.createFollowed(ctx)
-	if astray, ok := errors.AsType[*load.AstrayError](err); ok && !v.again && len(r.result.values("records_mb", v.contender)) == 0 {
+	if astray, ok := errors.AsType[*verifiableload.AstrayError](err); ok && !v.again && len(r.result.values("records_mb", v.contender)) == 0 {
 		contender.Abilities.NoTopics = fmt.Sprintf("it did not take over a topic within %v: %s", joinTimeout, astray.Why)
 		return nil
 	}
@@ -148,8 +148,8 @@ func (b *testbed) close() error {
 	return err
 }
 
-func (b *testbed) replication(topic string) load.Replication {
-	return load.Replication{Client: b.client, Topic: topic, Mechanism: b.mechanism}
+func (b *testbed) replication(topic string) verifiableload.Replication {
+	return verifiableload.Replication{Client: b.client, Topic: topic, Mechanism: b.mechanism}
 }
 
 // await waits until a topic is on the mechanism, with all its replicas in sync.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -85,7 +85,7 @@ type Fault struct {
 }
 
 // isrPrefix marks the keys of what was measured on in-sync replicas.
-const isrPrefix = load.ISR + "/"
+const isrPrefix = verifiableload.ISR + "/"
 
 // columns returns the number of columns that answer a question: one for each contender, and on topics a last one for
 // in-sync replicas.
@@ -99,7 +99,7 @@ func (r *Result) columns(question string) int {
 // label returns the heading of a column.
 func (r *Result) label(column int) string {
 	if column == len(r.Contenders) {
-		return load.ISR
+		return verifiableload.ISR
 	}
 	return r.Contenders[column].Label
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 const (
@@ -19,8 +19,8 @@ const (
 type stream struct {
 	run     *run
 	visit   visit
-	topic   load.Replication
-	connect workload.Connect
+	topic   verifiableload.Replication
+	connect benchload.Connect
 	// usage returns what the nodes have used. It is nil if their processes are out of sight.
 	usage func() (usage, error)
 }
@@ -37,7 +37,7 @@ func (s stream) measure(ctx context.Context) error {
 		measures = append(measures, m.Key)
 	}
 	err := s.run.watch(ctx, s.visit, s.topic, measures, func() error {
-		clients, err := workload.OpenStream(ctx, s.connect, s.topic.Topic, w.RecordBytes)
+		clients, err := benchload.OpenStream(ctx, s.connect, s.topic.Topic, w.RecordBytes)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func (s stream) measure(ctx context.Context) error {
 		}
 		return s.measureFullSpeed(ctx, clients)
 	})
-	if wrong, ok := errors.AsType[*workload.MismatchError](err); ok {
+	if wrong, ok := errors.AsType[*benchload.MismatchError](err); ok {
 		fault := Fault{Contender: s.visit.contender, Round: s.visit.round, During: s.visit.key("records_mb"), What: wrong.Error()}
 		if s.run.existing != nil { // no contender keeps the metadata there, so none answers for in-sync replicas
 			fault.Contender = s.run.result.columnOf(s.visit)
@@ -61,7 +61,7 @@ func (s stream) measure(ctx context.Context) error {
 	return err
 }
 
-func (s stream) measureLatency(ctx context.Context, clients *workload.Stream, rate int) error {
+func (s stream) measureLatency(ctx context.Context, clients *benchload.Stream, rate int) error {
 	w := s.run.cfg.Workload
 	paced, err := clients.Paced(ctx, rate, rate) // for one second
 	if err != nil {
@@ -82,7 +82,7 @@ func (s stream) measureLatency(ctx context.Context, clients *workload.Stream, ra
 	return nil
 }
 
-func (s stream) measureFullSpeed(ctx context.Context, clients *workload.Stream) error {
+func (s stream) measureFullSpeed(ctx context.Context, clients *benchload.Stream) error {
 	if _, err := clients.FullSpeed(ctx, streamWarmup); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (s stream) used() (usage, error) {
 }
 
 // watch calls measure, and remarks on the measures if the topic fell back meanwhile.
-func (r *run) watch(ctx context.Context, v visit, topic load.Replication, measures []string, measure func() error) error {
+func (r *run) watch(ctx context.Context, v visit, topic verifiableload.Replication, measures []string, measure func() error) error {
 	why, err := topic.Watch(ctx, measure)
 	if why != "" {
 		for _, m := range measures {

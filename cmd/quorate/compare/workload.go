@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/cmd/lab/benchload"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
 )
@@ -23,7 +23,7 @@ type Workload struct {
 	Rates []int `json:"rates,omitempty"`
 }
 
-var defaultWorkload = Workload{RecordBytes: workload.RecordBytes, Rate: 1000, Partitions: 12}
+var defaultWorkload = Workload{RecordBytes: benchload.RecordBytes, Rate: 1000, Partitions: 12}
 
 const (
 	// A value begins with a time stamp, and must fit into a batch of 1 MB.

@@ -1,5 +1,5 @@
 // Package consensus implements `quorate consensus`. Commands for a running cluster go through package adminhttp,
-// and those for a stopped node through package offline.
+// and those for a stopped node through package metadatarecovery.
 package consensus
 
 import (

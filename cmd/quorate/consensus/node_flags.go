@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/node/offline"
+	"github.com/quorate/quorate/core/node/metadatarecovery"
 )
 
 // nodeFlags are the flags of commands that work on a stopped node.
 type nodeFlags struct {
 	config string
-	runner offline.Runner
+	runner metadatarecovery.Runner
 	quiet  bool // lowers the default log level, so that the log does not bury a report
 }
 
@@ -50,9 +50,9 @@ func (n *nodeFlags) load(cmd *cobra.Command) (configs.Config, error) {
 	return cfg, err
 }
 
-// withExitCode attaches an exit code to an error of package offline.
+// withExitCode attaches an exit code to an error of package metadatarecovery.
 func withExitCode(err error) error {
-	if _, ok := errors.AsType[*offline.RefusedError](err); ok {
+	if _, ok := errors.AsType[*metadatarecovery.RefusedError](err); ok {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	if e, ok := errors.AsType[*backend.Error](err); ok {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/offline"
+	"github.com/quorate/quorate/core/node/metadatarecovery"
 )
 
 // confirmFlag lets scripts answer the second confirmation prompt.
@@ -21,7 +21,7 @@ const confirmFlag = "i-understand-that-data-may-be-lost"
 
 func newRecover() *cobra.Command {
 	n := nodeFlags{quiet: true}
-	var r offline.Recovery
+	var r metadatarecovery.Recovery
 	var out output.Flag
 	var dryRun, yes, sure bool
 	var rollback login.RollbackFlags
@@ -76,7 +76,7 @@ the metadata, if either can be read and is newer. The command lists what it leav
 			return err
 		}
 		r.Runner = n.runner
-		r.Confirm = func(report offline.RecoveryReport) (bool, error) {
+		r.Confirm = func(report metadatarecovery.RecoveryReport) (bool, error) {
 			err := out.Show(cmd.OutOrStdout(), report, recoveryText(report).print)
 			if err == nil && !dryRun && !yes {
 				err = confirmRecovery(report, cmd.InOrStdin(), cmd.ErrOrStderr())
@@ -93,7 +93,7 @@ the metadata, if either can be read and is newer. The command lists what it leav
 }
 
 // confirmRecovery asks the two questions. It fails unless both are confirmed.
-func confirmRecovery(r offline.RecoveryReport, in io.Reader, out io.Writer) error {
+func confirmRecovery(r metadatarecovery.RecoveryReport, in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	for _, q := range []struct{ question, want string }{
 		{fmt.Sprintf("Is a majority of the nodes permanently lost, and will %s never be started again with their old data? Type yes: ", recoveryText(r).others()), "yes"},

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/offline"
-	"github.com/quorate/quorate/core/storage/mount"
+	"github.com/quorate/quorate/core/node/metadatarecovery"
+	"github.com/quorate/quorate/core/storage/mountcheck"
 )
 
 // dryRunWait is how long a dry run waits for the other nodes by default.
@@ -21,7 +21,7 @@ const dryRunWait = 3 * time.Second
 
 func newSnapshotRestore() *cobra.Command {
 	n := nodeFlags{quiet: true}
-	var f offline.Restore
+	var f metadatarecovery.Restore
 	var out output.Flag
 	var allowUnmounted bool
 	var rollback login.RollbackFlags
@@ -91,7 +91,7 @@ node knows.`,
 		if slices.Contains(f.Without, cfg.Node.ID) {
 			return cli.Usagef("--without names node %d, which is this node", cfg.Node.ID)
 		}
-		if err := node.CheckMounts(cfg, mount.System()); err != nil && !allowUnmounted {
+		if err := node.CheckMounts(cfg, mountcheck.System()); err != nil && !allowUnmounted {
 			return cli.Exit(consensus.ExitConfig, err)
 		}
 		f.Runner = n.runner

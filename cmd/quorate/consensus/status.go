@@ -15,11 +15,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 func newStatus(nodes *adminhttp.Nodes) *cobra.Command {
@@ -134,7 +134,7 @@ func statusRows(statuses []admin.ConsensusStatus, restSilent bool) [][]any {
 func statusRow(s admin.ConsensusStatus, commit uint64) []any {
 	r := s.Replica
 	if s.IsObserver() {
-		return observerRow(backendswitch.Observer{Broker: s.Node, Replica: observerReplica(s), Applied: r.AppliedIndex}, commit, "running")
+		return observerRow(switchstatus.Observer{Broker: s.Node, Replica: observerReplica(s), Applied: r.AppliedIndex}, commit, "running")
 	}
 	var drops uint64
 	for _, p := range s.Peers {
@@ -220,7 +220,7 @@ func observerRows(leader admin.ConsensusStatus, asked []admin.ConsensusStatus) (
 }
 
 // observerRow formats an observer. Zero stands for unknown in its fields and in commit.
-func observerRow(o backendswitch.Observer, commit uint64, state string) []any {
+func observerRow(o switchstatus.Observer, commit uint64, state string) []any {
 	replica, applied := output.If(o.Replica > 0, o.Replica), output.If(o.Applied > 0, o.Applied)
 	behind := output.If(o.Applied > 0, output.Number(lag.Entries(o.Applied, commit)))
 	return []any{o.Broker, replica, "observer", "-", "-", "-", applied, behind, "-", "-", "-", "-", "-", state, "-", "-", "-", "-"}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 )
@@ -63,7 +63,7 @@ func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
 // troubles says what keeps each node's plugin from working, and then what to do. Advice that several nodes share stands once.
 func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 	var advice []string
-	var logs commitstatus.Logs
+	var logs commithealth.Logs
 	for _, s := range statuses {
 		logs.Add(s.Logs)
 		text, todo := troubleOf(s.Plugin)
@@ -78,9 +78,9 @@ func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 	hasLeader := slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Replica.Leader != 0 })
 	switch {
 	case len(lines) > 0: // the plugins explain it
-	case logs.Metadata == commitstatus.NoCommits:
+	case logs.Metadata == commithealth.NoCommits:
 		advice = []string{"what to do: " + humanize.NoCommitsAdvice}
-	case !hasLeader || logs.Metadata == commitstatus.NoLeader:
+	case !hasLeader || logs.Metadata == commithealth.NoLeader:
 		lines = []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + humanize.LostBackendPage}
 		logs.Metadata = "" // that line says it
 	}
@@ -88,7 +88,7 @@ func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 }
 
 // failingLogs names the logs that commit nothing.
-func failingLogs(logs commitstatus.Logs) (lines []string) {
+func failingLogs(logs commithealth.Logs) (lines []string) {
 	if problem := logs.Metadata.Problem(); problem != "" {
 		lines = append(lines, "the metadata log "+problem)
 	}
@@ -124,7 +124,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 		lines = append(lines, describeMembers(best))
 	}
 	if len(best.Observers) > 0 {
-		lines = append(lines, backendswitch.DescribeObservers(best.Observers))
+		lines = append(lines, switchstatus.DescribeObservers(best.Observers))
 	}
 	for _, o := range best.Observers {
 		if slices.ContainsFunc(best.Config.Members, func(m admin.Member) bool { return m.Broker == o.Broker }) {
@@ -136,7 +136,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 
 // refusedReloads prefers a node's own word, because the others learn of it with their heartbeats.
 func refusedReloads(statuses []admin.ConsensusStatus) []string {
-	refused := backendswitch.RefusedReloads{}
+	refused := switchstatus.RefusedReloads{}
 	maps.Copy(refused, bestInformed(statuses).RefusedReloads)
 	for _, s := range statuses {
 		refused[s.Node] = s.RefusedReloads[s.Node]
@@ -166,5 +166,5 @@ func describeMembers(s admin.ConsensusStatus) string {
 			leader = fmt.Sprintf("node %d leads", m.Broker)
 		}
 	}
-	return fmt.Sprintf("members: %s; %s", backendswitch.Nodes(brokers), leader)
+	return fmt.Sprintf("members: %s; %s", switchstatus.Nodes(brokers), leader)
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/admin"
 )
@@ -22,7 +22,7 @@ func inLargeCluster(node int32, role string) admin.ConsensusStatus {
 		if id <= 3 {
 			s.Config.Members = append(s.Config.Members, admin.Member{Replica: uint64(id), Broker: id, Role: "voter"})
 		} else {
-			s.Observers = append(s.Observers, backendswitch.Observer{Broker: id})
+			s.Observers = append(s.Observers, switchstatus.Observer{Broker: id})
 		}
 	}
 	return s
@@ -30,8 +30,8 @@ func inLargeCluster(node int32, role string) admin.ConsensusStatus {
 
 func TestBelowTheTable(t *testing.T) {
 	stale, leader := inLargeCluster(1, "follower"), inLargeCluster(2, "leader-ready")
-	stale.Switch = backendswitch.Status{Wishes: map[int32]string{1: "mine"}}
-	leader.Switch = backendswitch.Status{From: "etcd-raft", To: "mine", Step: "prepare", WaitingFor: []int32{3}, GivenUp: "it said \x1b[2J"}
+	stale.Switch = switchstatus.Status{Wishes: map[int32]string{1: "mine"}}
+	leader.Switch = switchstatus.Status{From: "etcd-raft", To: "mine", Step: "prepare", WaitingFor: []int32{3}, GivenUp: "it said \x1b[2J"}
 	leader.Backends = []admin.BackendStatus{
 		{Name: "etcd-raft", Use: "current"},
 		{Name: "mine", Use: "next", Generation: 2, Role: "candidate", Plugin: admin.PluginStatus{PID: 77, State: "running"}},
@@ -103,7 +103,7 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 
 func TestTroublesNameLogsThatCommitNothing(t *testing.T) {
 	leader := admin.ConsensusStatus{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}
-	leader.Logs = commitstatus.Logs{Metadata: commitstatus.NoCommits, Loglets: map[uint64]commitstatus.State{2: commitstatus.NoLeader, 3: commitstatus.Committing}}
+	leader.Logs = commithealth.Logs{Metadata: commithealth.NoCommits, Loglets: map[uint64]commithealth.State{2: commithealth.NoLeader, 3: commithealth.Committing}}
 	want := []string{"the metadata log elects leaders, but commits nothing", "loglet 2 has no leader", "what to do: " + humanize.NoCommitsAdvice}
 	if got := troubles([]admin.ConsensusStatus{leader}); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -115,7 +115,7 @@ func TestRowsOfObservers(t *testing.T) {
 	if rows := statusRows([]admin.ConsensusStatus{leader, asked}, false); len(rows) != 2 {
 		t.Errorf("a large cluster: got %d rows, want those of the two nodes that were asked", len(rows))
 	}
-	leader.Observers = []backendswitch.Observer{{Broker: 4, Replica: 6}, {Broker: 5, Replica: 7, Applied: 8, Fenced: true}}
+	leader.Observers = []switchstatus.Observer{{Broker: 4, Replica: 6}, {Broker: 5, Replica: 7, Applied: 8, Fenced: true}}
 	leader.Replica.CommitIndex, asked.Replica.AppliedIndex, asked.Observers = 10, 9, leader.Observers
 	got := fmt.Sprint(statusRows([]admin.ConsensusStatus{leader, asked}, false)[1:])
 	if want := "[[4 6 observer - - - 9 1 - - - - - running - - - -] [5 7 observer - - - 8 2 - - - - - fenced - - - -]]"; got != want {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // The pause between two questions about the object store doubles from the first of these to the second.
@@ -24,7 +24,7 @@ const minStorePause, maxStorePause = time.Second, 8 * time.Second
 
 // storeWatch tells the user when tiered records cannot be read. Clients retry that error silently.
 type storeWatch struct {
-	failing atomic.Pointer[[]adminapi.TieredPartition]
+	failing atomic.Pointer[[]adminrpc.TieredPartition]
 	stop    func()
 }
 
@@ -37,11 +37,11 @@ func (f *consumeFlags) watchStore(cmd *cobra.Command, topics []string) (*storeWa
 	ctx, cancel := context.WithCancel(cmd.Context())
 	var wg sync.WaitGroup
 	w := &storeWatch{stop: func() { cancel(); wg.Wait() }}
-	w.failing.Store(new([]adminapi.TieredPartition))
+	w.failing.Store(new([]adminrpc.TieredPartition))
 	wg.Go(func() {
 		defer client.Close()
 		for pause := minStorePause; len(topics) > 0 && sleep.OrError(ctx, pause) == nil; pause = min(2*pause, maxStorePause) {
-			var failing []adminapi.TieredPartition
+			var failing []adminrpc.TieredPartition
 			topics, failing = failingTiers(ctx, client, topics)
 			if before := w.failing.Swap(&failing); len(failing) > 0 && len(*before) == 0 {
 				p := failing[0]
@@ -53,7 +53,7 @@ func (f *consumeFlags) watchStore(cmd *cobra.Command, topics []string) (*storeWa
 }
 
 // failingTiers returns the topics that may be tiered, and their partitions that report an error.
-func failingTiers(ctx context.Context, client *kgo.Client, topics []string) (tiered []string, failing []adminapi.TieredPartition) {
+func failingTiers(ctx context.Context, client *kgo.Client, topics []string) (tiered []string, failing []adminrpc.TieredPartition) {
 	details, err := kadm.NewClient(client).ListTopics(ctx, topics...)
 	if err != nil {
 		return topics, nil // the consumer meets the same error
@@ -67,7 +67,7 @@ func failingTiers(ctx context.Context, client *kgo.Client, topics []string) (tie
 		if err != nil || len(all) > 0 {
 			tiered = append(tiered, topic)
 		}
-		failing = append(failing, slices.DeleteFunc(all, func(p adminapi.TieredPartition) bool { return p.Error == "" || p.LocalStart == 0 })...)
+		failing = append(failing, slices.DeleteFunc(all, func(p adminrpc.TieredPartition) bool { return p.Error == "" || p.LocalStart == 0 })...)
 	}
 	return tiered, failing
 }

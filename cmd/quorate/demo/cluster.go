@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 type cluster struct {
 	cfg  Config
 	lab  *lab.Cluster
-	load *load.Load
+	load *verifiableload.Load
 	turn sync.Mutex // held while a command runs, so that shutdown can wait for it
 	// announce, if set, prints each step of a switch as it is reached.
 	announce func(string)
@@ -239,7 +239,7 @@ func (c *cluster) verdict(ctx context.Context) string {
 	defer cancel()
 	f, err := c.load.Settle(ctx)
 	switch {
-	case f != (load.Faults{}):
+	case f != (verifiableload.Faults{}):
 		return fmt.Sprintf("%d acknowledged records are LOST and %d are DUPLICATED", f.Lost, f.Doubled)
 	case err != nil:
 		return fmt.Sprintf("%d acknowledged records could not be read back yet", c.load.Open())

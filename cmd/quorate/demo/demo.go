@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/plugincatalog"
 	"github.com/quorate/quorate/cmd/internal/tempdir"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/cmd/lab/netdelay"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 // Backends lists the backends that a demo can run on and switch between.
@@ -145,7 +145,7 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 		err = l.CreateTopic(starting, l.Node(1), topic, partitions, nodes, map[string]*string{lab.ReplicationSetting: &carrier.name})
 	}
 	if err == nil {
-		c.load, err = load.New(load.Config{Bootstrap: l.Bootstrap(), Topic: topic, Partitions: partitions, Rate: rate})
+		c.load, err = verifiableload.New(verifiableload.Config{Bootstrap: l.Bootstrap(), Topic: topic, Partitions: partitions, Rate: rate})
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the demo's cluster: %w\n%s", err, l.Logs(10)), l.Close())

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/cmd/internal/plugincatalog"
-	"github.com/quorate/quorate/cmd/internal/storecleanup"
+	"github.com/quorate/quorate/cmd/internal/pluginstorecleanup"
 	"github.com/quorate/quorate/cmd/lab"
 )
 
@@ -28,5 +28,5 @@ func (s *storeUse) clear(c *lab.Cluster) error {
 	if !s.named.Load() {
 		return nil
 	}
-	return storecleanup.ClearStores(c)
+	return pluginstorecleanup.ClearStores(c)
 }

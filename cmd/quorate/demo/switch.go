@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
@@ -156,10 +156,10 @@ type switchWatch struct {
 func (w *switchWatch) see(s admin.ConsensusStatus, now time.Time) (over bool, failure string) {
 	reached, done := s.Switch.StepNumber(), s.Name == w.to && s.Switch.Step == "" && len(s.Backends) == 1
 	if done {
-		reached = len(backendswitch.Steps)
+		reached = len(switchstatus.Steps)
 	}
 	for ; w.shown < reached; w.shown++ {
-		w.show(backendswitch.Status{Step: backendswitch.Steps[w.shown].Name}.Progress())
+		w.show(switchstatus.Status{Step: switchstatus.Steps[w.shown].Name}.Progress())
 	}
 	switch {
 	case s.Switch.Failures > w.failures && s.Switch.GivenUp != "":

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
@@ -18,10 +18,10 @@ func TestSwitchWatch(t *testing.T) {
 		over    bool
 		failure string
 	}{
-		{"wishes are arriving", admin.ConsensusStatus{Switch: backendswitch.Status{Blocked: "not all"}}, time.Second, 0, false, ""},
-		{"blocked", admin.ConsensusStatus{Switch: backendswitch.Status{Blocked: "too small"}}, time.Minute, 0, true, "the switch cannot start: too small"},
-		{"an earlier failure", admin.ConsensusStatus{Switch: backendswitch.Status{Step: "copy", GivenUp: "old", Failures: 1}}, 0, 3, false, ""},
-		{"given up", admin.ConsensusStatus{Switch: backendswitch.Status{GivenUp: "it died", Failures: 2}}, 0, 0, true, "the switch was given up: it died"},
+		{"wishes are arriving", admin.ConsensusStatus{Switch: switchstatus.Status{Blocked: "not all"}}, time.Second, 0, false, ""},
+		{"blocked", admin.ConsensusStatus{Switch: switchstatus.Status{Blocked: "too small"}}, time.Minute, 0, true, "the switch cannot start: too small"},
+		{"an earlier failure", admin.ConsensusStatus{Switch: switchstatus.Status{Step: "copy", GivenUp: "old", Failures: 1}}, 0, 3, false, ""},
+		{"given up", admin.ConsensusStatus{Switch: switchstatus.Status{GivenUp: "it died", Failures: 2}}, 0, 0, true, "the switch was given up: it died"},
 		{"the old backend still runs", admin.ConsensusStatus{Name: "new", Backends: two}, 0, 0, false, ""},
 		{"done", admin.ConsensusStatus{Name: "new", Backends: one}, 0, 6, true, ""},
 	} {

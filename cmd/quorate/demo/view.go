@@ -7,7 +7,7 @@ import (
 
 	"charm.land/lipgloss/v2"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
 )
 
 var (
@@ -47,7 +47,7 @@ func render(s state) string {
 	line("%s  three nodes on %s", title.Render("Quorate"), s.backend)
 	line("%s", s.progress)
 	kept := "none lost"
-	if s.faults != (load.Faults{}) {
+	if s.faults != (verifiableload.Faults{}) {
 		kept = alarm.Render(fmt.Sprintf("%d lost, %d duplicated", s.faults.Lost, s.faults.Doubled))
 	}
 	line("%.0f records/s   %s   %d acknowledged, %s", s.perSecond, s.latency(), s.total, kept)

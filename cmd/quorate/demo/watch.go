@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/cmd/lab/verifiableload"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 )
 
 // condition is what the demo has done to a node.
@@ -42,7 +42,7 @@ type state struct {
 	p99        time.Duration
 	rtt        time.Duration // the longest between two nodes; 0 without a delay
 	total      int
-	faults     load.Faults
+	faults     verifiableload.Faults
 	nodes      []nodeState
 	partitions []partitionState
 	onBackend  bool // the topic is on a backend, or is moving to or from one
@@ -101,7 +101,7 @@ func (c *cluster) look(ctx context.Context) state {
 		}
 	}
 	asking.Go(func() { s.partitions = c.partitionsNow(ctx) })
-	var topicNow replication.Topic
+	var topicNow replicationstatus.Topic
 	asking.Go(func() { topicNow = c.replicationNow(ctx) })
 	asking.Wait()
 	s.onBackend = len(topicNow.Shares) > 0
@@ -122,13 +122,13 @@ func (c *cluster) partitionsNow(ctx context.Context) []partitionState {
 }
 
 // replicationNow returns the topic's replication as seen by the first connected node, or nothing if none answers.
-func (c *cluster) replicationNow(ctx context.Context) replication.Topic {
+func (c *cluster) replicationNow(ctx context.Context) replicationstatus.Topic {
 	for _, n := range c.connected() {
 		if report, err := n.Replication(ctx, topic); err == nil {
 			return report.Topics[topic]
 		}
 	}
-	return replication.Topic{}
+	return replicationstatus.Topic{}
 }
 
 func describe(ctx context.Context, n *lab.Node) ([]partitionState, error) {

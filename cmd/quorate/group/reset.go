@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/offsetreset"
 	"github.com/quorate/quorate/core/adminclient/records"
+	"github.com/quorate/quorate/core/adminclient/resetsummary"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/parse"
 )
@@ -84,7 +84,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	adm := kadm.NewClient(client)
 	var group adminclient.GroupRef
 	var list []adminclient.ResetOffset
-	var mirroring offsetreset.Mirroring
+	var mirroring resetsummary.Mirroring
 	err := kafka.UntilAvailable(ctx, func() (err error) {
 		if group, err = adminclient.ResolveGroup(ctx, adm, name, r.share); err != nil {
 			return err
@@ -92,7 +92,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 		if list, err = adminclient.PlanReset(ctx, client, group, r.topics, r.partitions, target); err != nil {
 			return err
 		}
-		mirroring, err = offsetreset.AskMirrors(ctx, client, name, list)
+		mirroring, err = resetsummary.AskMirrors(ctx, client, name, list)
 		return err
 	})
 	if parse.IsAmbiguous(err) {
@@ -126,7 +126,7 @@ func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, client *kgo.Cl
 	}
 	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), counted, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
 	if r.dryRun && r.out.Format == "table" {
-		explainDryRun(cmd.ErrOrStderr(), target, offsetreset.Count(ctx, client, records.NewDecoder(), list))
+		explainDryRun(cmd.ErrOrStderr(), target, resetsummary.Count(ctx, client, records.NewDecoder(), list))
 	}
 	return err
 }
@@ -148,13 +148,13 @@ func countOffsets(ctx context.Context, client *kgo.Client, target adminclient.Re
 		used = at.UTC()
 	}
 	counted := make([]countedOffset, len(list))
-	for i, e := range offsetreset.CountEach(ctx, client, records.NewDecoder(), list) {
+	for i, e := range resetsummary.CountEach(ctx, client, records.NewDecoder(), list) {
 		counted[i] = countedOffset{list[i], e.Skipped.Records, e.Repeated.Records, e.Skipped.AtMost || e.Repeated.AtMost, used}
 	}
 	return counted
 }
 
-func explainDryRun(w io.Writer, target adminclient.ResetTarget, effect offsetreset.Effect) {
+func explainDryRun(w io.Writer, target adminclient.ResetTarget, effect resetsummary.Effect) {
 	if at, ok := target.Time(); ok {
 		fmt.Fprintln(w, "these are the first offsets at or after", at.Format(time.RFC3339Nano))
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/inspect"
 )
@@ -149,7 +149,7 @@ func dumpsWithin(dir string) (dumps []dump, err error) {
 		}
 	}
 	if len(dumps) > 0 {
-		dumps = append(dumps, dump{dir, func(w io.Writer, opts inspect.Options) error { return logdir.DumpHighWatermarks(w, dir, opts) }})
+		dumps = append(dumps, dump{dir, func(w io.Writer, opts inspect.Options) error { return partitiondirs.DumpHighWatermarks(w, dir, opts) }})
 	}
 	return dumps, nil
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 func TestPromoteNeverWidensItsArguments(t *testing.T) {

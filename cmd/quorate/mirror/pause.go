@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 func newPause(conn *kafka.Connection) *cobra.Command {
@@ -43,7 +43,7 @@ its log, and deletes the earlier records here too.`,
 }
 
 // withSelection makes cmd perform a call on what its arguments select.
-func withSelection(cmd *cobra.Command, conn *kafka.Connection, call adminapi.Call[mirrors.Selection, struct{}], req *mirrors.Selection, done string) *cobra.Command {
+func withSelection(cmd *cobra.Command, conn *kafka.Connection, call adminrpc.Call[mirrors.Selection, struct{}], req *mirrors.Selection, done string) *cobra.Command {
 	var out output.Flag
 	out.Register(cmd)
 	cmd.Args = cli.Arguments(1, -1)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 func newPromote(conn *kafka.Connection) *cobra.Command {

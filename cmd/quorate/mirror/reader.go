@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/mirrorverify"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 const (

@@ -9,16 +9,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/internal/doctor"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/cmd/internal/plugincatalog"
+	"github.com/quorate/quorate/cmd/internal/plugindoctor"
 	"github.com/quorate/quorate/consensus/host"
 )
 
 func newDoctor() *cobra.Command {
 	var out output.Flag
 	var flags plugincatalog.Flags
-	var p doctor.Plugin
+	var p plugindoctor.Plugin
 	cmd := &cobra.Command{
 		Use:   "doctor PATH",
 		Short: "Find out step by step why a plugin does not start; exit code 1 if anything is wrong",
@@ -47,7 +47,7 @@ func newDoctor() *cobra.Command {
 		}
 		launch.StartTimeout = max(launch.Supervision().StartTimeout, p.Timeout)
 		var refusal error
-		findings, err := doctor.Examine(cmd.Context(), p, func(ctx context.Context) (string, error) {
+		findings, err := plugindoctor.Examine(cmd.Context(), p, func(ctx context.Context) (string, error) {
 			d, err := plugincatalog.Describe(ctx, launch)
 			refusal = d.Refusal
 			return fmt.Sprintf("%s %s, contract %s", d.Name, d.Version, d.Contract), err
@@ -56,13 +56,13 @@ func newDoctor() *cobra.Command {
 			return err
 		}
 		if refusal != nil && (flags.File != "" || len(launch.Options) > 0) {
-			findings = append(findings, doctor.Finding{Check: "options", Says: refusal.Error(), Fix: `correct them; "quorate plugin info" lists the settings`})
+			findings = append(findings, plugindoctor.Finding{Check: "options", Says: refusal.Error(), Fix: `correct them; "quorate plugin info" lists the settings`})
 		}
 		err = out.Show(cmd.OutOrStdout(), findings, func(w io.Writer) error {
 			printFindings(w, findings)
 			return nil
 		})
-		if err == nil && !doctor.Healthy(findings) {
+		if err == nil && !plugindoctor.Healthy(findings) {
 			return cli.Exit(cli.ExitFailure, nil)
 		}
 		return err
@@ -83,7 +83,7 @@ func asExecutable(l plugincatalog.Launch, configured bool) (_ plugincatalog.Laun
 }
 
 // printFindings prints the findings, with the remedy below each failure.
-func printFindings(w io.Writer, findings []doctor.Finding) {
+func printFindings(w io.Writer, findings []plugindoctor.Finding) {
 	for _, f := range findings {
 		mark := "ok  "
 		if !f.OK {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensuspb"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/internal/secret"
+	"github.com/quorate/quorate/consensus/internal/secretoptions"
 )
 
 var lifecycleCases = []Case{
@@ -75,7 +75,7 @@ func validate(l *lab, options string) ([]consensus.Diagnostic, error) {
 func validates(l *lab, options ...string) {
 	for _, o := range options {
 		problems, err := validate(l, o)
-		o = secret.Parse(l.described.ConfigSchema).MaskJSON(o)
+		o = secretoptions.Parse(l.described.ConfigSchema).MaskJSON(o)
 		if err != nil {
 			l.checks.breaks("L1", "validate options %q: %v", o, err)
 		}

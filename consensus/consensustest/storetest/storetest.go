@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/consensus/internal/secret"
+	"github.com/quorate/quorate/consensus/internal/secretoptions"
 	"github.com/quorate/quorate/consensus/sdk/options"
 	"github.com/quorate/quorate/consensus/sdk/stored"
 )
@@ -96,7 +96,7 @@ func subjectOf[O any](d stored.Driver[O], raw string) *subject {
 	backend := stored.New(d)
 	s := &subject{maxValueBytes: d.MaxValueBytes, patience: patience, options: json.RawMessage(raw), schema: backend.Describe().ConfigSchema}
 	s.connect = func(ctx context.Context, raw json.RawMessage) (stored.Store, error) {
-		resolved := secret.Parse(s.schema).Resolve(raw)
+		resolved := secretoptions.Parse(s.schema).Resolve(raw)
 		if err := options.Error(append(resolved.Problems, backend.Validate(resolved.Options)...)); err != nil {
 			return nil, err
 		}

@@ -3,7 +3,7 @@ package seglog
 import (
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 // buffersIdle is how long after a log's last large write the process's unused buffers go back to the system.
@@ -14,14 +14,14 @@ const buffersIdle = 10 * time.Second
 type buffers struct{ idle *time.Timer }
 
 func (*buffers) get() []byte {
-	if page := hugepage.Buffers.GetPage(); page != nil {
+	if page := directbuffer.Buffers.GetPage(); page != nil {
 		return page
 	}
-	return make([]byte, 0, hugepage.BufferSize)
+	return make([]byte, 0, directbuffer.BufferSize)
 }
 
 func (b *buffers) put(buf []byte) {
-	switch pooled := hugepage.Buffers.Put(buf); {
+	switch pooled := directbuffer.Buffers.Put(buf); {
 	case !pooled:
 	case b.idle == nil:
 		b.idle = time.AfterFunc(buffersIdle, freeBuffers)
@@ -37,6 +37,6 @@ func (b *buffers) close() {
 }
 
 func freeBuffers() {
-	hugepage.Buffers.Trim()
-	hugepage.Buffers.Trim() // the first call spares every page that was used since the one before it
+	directbuffer.Buffers.Trim()
+	directbuffer.Buffers.Trim() // the first call spares every page that was used since the one before it
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 // openDirect returns a new log and its segment's file, if the file system has direct writes.
@@ -81,8 +81,8 @@ func TestIdleLogFreesItsBuffer(t *testing.T) {
 			defer l.Close()
 			mustAppend(t, l, sized(1, 1<<20))
 			rest(l)
-			page := hugepage.Buffers.GetPage()
-			defer hugepage.Buffers.Put(page)
+			page := directbuffer.Buffers.GetPage()
+			defer directbuffer.Buffers.Put(page)
 			if !bytes.Equal(page[:1<<20], make([]byte, 1<<20)) { // a freed page reads as zeros
 				t.Errorf("%s: the buffer is still in memory", name)
 			}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 func randomBytes(n int) []byte {
@@ -66,8 +66,8 @@ func TestLargeAndSmallWritesHaveOneFormat(t *testing.T) {
 		"as the system allows":  func(*testing.T, *directWriter) {},
 		"without direct writes": func(_ *testing.T, d *directWriter) { d.tried = true },
 		"without huge pages": func(t *testing.T, _ *directWriter) {
-			for b := hugepage.Buffers.GetPage(); b != nil; b = hugepage.Buffers.GetPage() {
-				t.Cleanup(func() { hugepage.Buffers.Put(b) })
+			for b := directbuffer.Buffers.GetPage(); b != nil; b = directbuffer.Buffers.GetPage() {
+				t.Cleanup(func() { directbuffer.Buffers.Put(b) })
 			}
 		},
 	} {
@@ -76,7 +76,7 @@ func TestLargeAndSmallWritesHaveOneFormat(t *testing.T) {
 			cfg.CacheBytes = 0
 			l := mustOpen(t, t.TempDir(), cfg, OS())
 			prepare(t, &l.direct)
-			lent, want := hugepage.Buffers.Lent(), appendSegmentHeader(nil, 1)
+			lent, want := directbuffer.Buffers.Lent(), appendSegmentHeader(nil, 1)
 			for i, size := range []int{10, 200_000, 1 << 20, 0, 5000, 100_000, 5 << 20, 1} {
 				r := record{synced: uint32(len(want)), kind: kindEntry, group: 1, index: uint64(i + 1), term: 1, data: randomBytes(size)}
 				want = appendRecord(want, 1, &r)
@@ -89,7 +89,7 @@ func TestLargeAndSmallWritesHaveOneFormat(t *testing.T) {
 			if err != nil || !bytes.Equal(got, resize(want, max(int64(len(got)), l.end+int64(len(terminator))))) {
 				t.Errorf("the file is not its records followed by zeros: %v", err)
 			}
-			if kept := hugepage.Buffers.Lent() - lent; kept != 0 {
+			if kept := directbuffer.Buffers.Lent() - lent; kept != 0 {
 				t.Errorf("%d buffers were not returned", kept)
 			}
 		})

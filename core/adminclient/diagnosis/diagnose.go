@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
 // Kind is a kind of fault.
@@ -90,7 +90,7 @@ func (e Evidence) Leader() (broker int32, ok bool) {
 }
 
 // Logs says whether the cluster's logs commit.
-func (e Evidence) Logs() (all commitstatus.Logs) {
+func (e Evidence) Logs() (all commithealth.Logs) {
 	for _, v := range e.Views {
 		all.Add(v.Logs)
 	}

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/core/cluster/commithealth"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Describe returns a broker's View. It touches no disk.
-const Describe adminapi.Call[struct{}, View] = "vitals"
+const Describe adminrpc.Call[struct{}, View] = "vitals"
 
 // View is what one broker knows about itself and its links.
 type View struct {
@@ -28,7 +28,7 @@ type View struct {
 	// Leads reports that its replica leads the metadata log.
 	Leads bool `json:"leads,omitempty"`
 	// Logs says whether its logs commit.
-	Logs commitstatus.Logs `json:"logs,omitzero"`
+	Logs commithealth.Logs `json:"logs,omitzero"`
 	// HeartbeatAges holds the time since each broker's last heartbeat, and is empty unless this one is the controller.
 	// It is never nil, because the previous release takes that for a controller that cannot tell.
 	HeartbeatAges map[int32]time.Duration `json:"heartbeat_ages_ns,omitzero"`

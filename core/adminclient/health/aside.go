@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // namedAside is how many partitions or logs a problem names.
@@ -25,14 +25,14 @@ func nothingAside(f Facts) (problems []string) {
 	return problems
 }
 
-func origins(s adminapi.AsideSummary) string {
+func origins(s adminrpc.AsideSummary) string {
 	var names []string
 	for _, e := range s.Largest {
 		name := e.Name
 		switch {
 		case e.Topic != "":
 			name = fmt.Sprintf("%s-%d", e.Topic, e.Partition)
-		case e.Kind == adminapi.BackendLog:
+		case e.Kind == adminrpc.BackendLog:
 			name = "former consensus logs"
 		}
 		if !slices.Contains(names, name) {

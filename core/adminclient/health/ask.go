@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -153,12 +153,12 @@ func askCluster(ctx context.Context, source kmsg.Requestor) (*kmsg.DescribeClust
 }
 
 // askTopics returns all topics, internal ones included, and how they are replicated.
-func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, replication.Report, error) {
+func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, replicationstatus.Report, error) {
 	req := kmsg.NewPtrMetadataRequest()
-	replication.Request(req)
+	replicationstatus.Request(req)
 	resp, err := req.RequestWith(ctx, source)
 	if err != nil {
-		return nil, replication.Report{}, err
+		return nil, replicationstatus.Report{}, err
 	}
 	topics := kadm.TopicDetails{}
 	for _, t := range resp.Topics {
@@ -171,14 +171,14 @@ func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, r
 		}
 		topics[d.Topic] = d
 	}
-	report, err := replication.Read(resp)
+	report, err := replicationstatus.Read(resp)
 	return topics, report, err
 }
 
 // askLive returns the versions and the storage reports of the brokers that are not fenced.
 func askLive(
 	ctx context.Context, brokers []kmsg.DescribeClusterResponseBroker, broker func(id int) kmsg.Requestor,
-) (map[int32]*kmsg.ApiVersionsResponse, []adminapi.Report) {
+) (map[int32]*kmsg.ApiVersionsResponse, []adminrpc.Report) {
 	versions := map[int32]*kmsg.ApiVersionsResponse{}
 	asking, cancel := patiently(ctx, leaderWait)
 	defer cancel()
@@ -231,7 +231,7 @@ func askMinISR(ctx context.Context, client kmsg.Requestor, topics kadm.TopicDeta
 // quorumAnswer is the leader's view of the metadata log. It may have an overview even with an error.
 type quorumAnswer struct {
 	partition *kmsg.DescribeQuorumResponseTopicPartition
-	log       *backendswitch.Overview
+	log       *switchstatus.Overview
 	err       error
 }
 
@@ -255,7 +255,7 @@ func askQuorum(ctx context.Context, client kmsg.Requestor) quorumAnswer {
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	req.Topics = append(req.Topics, topic)
-	backendswitch.Request(req)
+	switchstatus.Request(req)
 	// The client retries until a broker names a controller, which would leave no time to report that there is none.
 	asking, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
@@ -266,7 +266,7 @@ func askQuorum(ctx context.Context, client kmsg.Requestor) quorumAnswer {
 	if err != nil {
 		return quorumAnswer{err: err}
 	}
-	log, err := backendswitch.Read(resp)
+	log, err := switchstatus.Read(resp)
 	if err == nil {
 		err = clienterror.OfCode(resp.ErrorCode, resp.ErrorMessage)
 	}

@@ -9,14 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 )
 
 func TestHandOverIsNoFailure(t *testing.T) {
 	none := errors.New("no leader")
 	led := quorumAnswer{partition: &kmsg.DescribeQuorumResponseTopicPartition{LeaderID: 1}}
-	handedOver := quorumAnswer{err: none, log: &backendswitch.Overview{Switch: backendswitch.Status{Step: "begin"}}}
+	handedOver := quorumAnswer{err: none, log: &switchstatus.Overview{Switch: switchstatus.Status{Step: "begin"}}}
 	for _, tt := range []struct {
 		name    string
 		answers []quorumAnswer // the last one is repeated
@@ -24,7 +24,7 @@ func TestHandOverIsNoFailure(t *testing.T) {
 	}{
 		{"the new backend takes over", []quorumAnswer{handedOver, handedOver, led}, nil},
 		{"it never does", []quorumAnswer{handedOver}, none},
-		{"no switch is running", []quorumAnswer{{err: none, log: &backendswitch.Overview{}}, led}, none},
+		{"no switch is running", []quorumAnswer{{err: none, log: &switchstatus.Overview{}}, led}, none},
 		{"no word of the log", []quorumAnswer{{err: none}, led}, none},
 	} {
 		synctest.Test(t, func(t *testing.T) {

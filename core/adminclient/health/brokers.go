@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -126,7 +126,7 @@ func sharedAddresses(brokers []kmsg.DescribeClusterResponseBroker) []diagnosis.S
 // declined reports whether a broker has answered, but does not offer a call or does not let this client make it.
 func declined(err error) bool {
 	_, refused := errors.AsType[*kerr.Error](err)
-	return refused || errors.Is(err, adminapi.ErrUnsupported)
+	return refused || errors.Is(err, adminrpc.ErrUnsupported)
 }
 
 // dropForeignViews counts a fenced broker as silent if another cluster answers at its address. A copy of a cluster has

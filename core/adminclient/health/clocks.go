@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 )
 
 // clockRule only warns, because a wrong clock expires nothing as long as a majority is right.
@@ -43,15 +43,15 @@ func wrongClocks(views map[int32]diagnosis.View, brokers []int32) (problems []st
 	byClock := slices.SortedStableFunc(slices.Values(brokers), func(a, b int32) int { return views[a].Clock.Compare(views[b].Clock) })
 	middle := len(byClock) / 2
 	slow, fast := byClock[(len(byClock)-1)/2], byClock[middle]
-	if lead(fast, slow) > clock.Tolerance { // an even number is split in half
+	if lead(fast, slow) > clustertime.Tolerance { // an even number is split in half
 		return []string{fmt.Sprintf("the clocks of brokers %s are %s ahead of those of brokers %s, and neither are a majority: correct the wrong ones",
 			ids(slices.Sorted(slices.Values(byClock[middle:]))), skewText(lead(fast, slow)), ids(slices.Sorted(slices.Values(byClock[:middle]))))}
 	}
 	for _, id := range brokers {
 		switch {
-		case lead(id, fast) > clock.Tolerance:
+		case lead(id, fast) > clustertime.Tolerance:
 			problems = append(problems, fmt.Sprintf("the clock of broker %d is %s ahead of the cluster's: correct it", id, skewText(lead(id, fast))))
-		case lead(slow, id) > clock.Tolerance:
+		case lead(slow, id) > clustertime.Tolerance:
 			problems = append(problems, fmt.Sprintf("the clock of broker %d is %s behind the cluster's: correct it", id, skewText(lead(slow, id))))
 		}
 	}
@@ -59,7 +59,7 @@ func wrongClocks(views map[int32]diagnosis.View, brokers []int32) (problems []st
 }
 
 const (
-	// askerTolerance is wider than clock.Tolerance, because nothing in the cluster depends on the asker's clock.
+	// askerTolerance is wider than clustertime.Tolerance, because nothing in the cluster depends on the asker's clock.
 	askerTolerance = time.Minute
 	// earliestYear is later than the date of a clock that has never been set.
 	earliestYear = 2000

@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // noDamage names the records that a replica cannot read. Those that need the operator come first.
@@ -13,9 +13,9 @@ func noDamage(f Facts) []string {
 		for _, d := range r.Damage.Ranges {
 			what := fmt.Sprintf("%s are damaged on broker %d", d.PartitionRange, r.Broker)
 			switch d.State {
-			case adminapi.NoCopy:
+			case adminrpc.NoCopy:
 				lost = append(lost, fmt.Sprintf("%s, and no replica has a good copy; to go on without them: %s", what, d.SkipCommand()))
-			case adminapi.Waiting:
+			case adminrpc.Waiting:
 				others = append(others, fmt.Sprintf("%s; the repair is waiting: %s", what, d.Obstacle))
 			default:
 				others = append(others, what+", and are being repaired")

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replication"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // State is the result of a rule.
@@ -52,13 +52,13 @@ type Report struct {
 	// Unanswered lists the brokers that did not answer. Without a leader they are not fenced.
 	Unanswered []int32 `json:"-"`
 	// Logs says whether the metadata log and the loglets commit.
-	Logs commitstatus.Logs `json:"logs,omitzero"`
+	Logs commithealth.Logs `json:"logs,omitzero"`
 	// Log is nil if no broker has reported it.
-	Log *backendswitch.Overview `json:"metadata_log,omitempty"`
+	Log *switchstatus.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
-	Loglets []replication.Loglet `json:"loglets,omitempty"`
+	Loglets []replicationstatus.Loglet `json:"loglets,omitempty"`
 	// Storage is what the live brokers report about their disks.
-	Storage []adminapi.Report `json:"storage,omitempty"`
+	Storage []adminrpc.Report `json:"storage,omitempty"`
 }
 
 // Unreachable is the report on a cluster that does not answer.
@@ -85,16 +85,16 @@ type Facts struct {
 	// Eligible has the eligible leader replicas of the partitions without a leader.
 	Eligible map[Partition][]int32
 	// Replication describes the consensus topics.
-	Replication replication.Report
+	Replication replicationstatus.Report
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
 	Quorum      *kmsg.DescribeQuorumResponseTopicPartition
 	QuorumError error
 	// Log has the observers and the state of a switch of backends. It is nil if the brokers do not report them.
-	Log *backendswitch.Overview
+	Log *switchstatus.Overview
 	// Versions holds the versions that the live brokers support.
 	Versions map[int32]*kmsg.ApiVersionsResponse
 	// Storage holds the reports of the live brokers, by id.
-	Storage []adminapi.Report
+	Storage []adminrpc.Report
 	// Mirrors is empty if the client may not describe them, or if there is a MirrorsError.
 	Mirrors      []mirrors.Status
 	MirrorsError error
@@ -184,7 +184,7 @@ func Judge(f Facts) Report {
 				found.State = Failed
 			}
 		case SpaceRule:
-			if slices.ContainsFunc(f.Storage, func(r adminapi.Report) bool { return r.Space.Full }) {
+			if slices.ContainsFunc(f.Storage, func(r adminrpc.Report) bool { return r.Space.Full }) {
 				found.State = Failed
 			}
 		}
@@ -197,12 +197,12 @@ func Judge(f Facts) Report {
 
 func metadataLeader(f Facts) []string {
 	switch state := f.Evidence.Logs().Metadata; {
-	case state == commitstatus.NoCommits:
+	case state == commithealth.NoCommits:
 		return []string{"the metadata log " + state.Problem()}
 	case f.QuorumError != nil:
 		return []string{"the leader of the metadata log is not known: " + f.QuorumError.Error()}
-	case f.Quorum.LeaderID < 0, state == commitstatus.NoLeader && f.Evidence.Views[f.Quorum.LeaderID].Logs.Metadata == state:
-		return []string{"the metadata log " + commitstatus.NoLeader.Problem()}
+	case f.Quorum.LeaderID < 0, state == commithealth.NoLeader && f.Evidence.Views[f.Quorum.LeaderID].Logs.Metadata == state:
+		return []string{"the metadata log " + commithealth.NoLeader.Problem()}
 	}
 	return nil
 }
@@ -249,7 +249,7 @@ func voterProblem(f Facts, v kmsg.DescribeQuorumResponseTopicPartitionReplicaSta
 
 // observes reports whether a broker has no replica of the metadata log.
 func observes(f Facts, broker int32) bool {
-	return f.Log != nil && slices.ContainsFunc(f.Log.Observers, func(b backendswitch.Observer) bool { return b.Broker == broker })
+	return f.Log != nil && slices.ContainsFunc(f.Log.Observers, func(b switchstatus.Observer) bool { return b.Broker == broker })
 }
 
 // votersRule fails for a voter that does not keep up or has yet to join, and warns when the majority is at risk.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -36,11 +36,11 @@ func partition(f *Facts, p kadm.PartitionDetail) {
 }
 
 // carry puts the partition on a loglet, whose last member is the given one.
-func carry(f *Facts, state replication.State, leader int32, last replication.Member) {
+func carry(f *Facts, state replicationstatus.State, leader int32, last replicationstatus.Member) {
 	state.Loglet, last.Broker = 2, 3
-	f.Replication = replication.Report{
-		Topics:  map[string]replication.Topic{"orders": {Wanted: "raft", Shares: []replication.Share{{State: state, Partitions: []int32{0}}}}},
-		Loglets: []replication.Loglet{{ID: 2, Backend: "raft", Leader: leader, Members: []replication.Member{{Broker: 1, InSync: true}, {Broker: 2, InSync: true}, last}}},
+	f.Replication = replicationstatus.Report{
+		Topics:  map[string]replicationstatus.Topic{"orders": {Wanted: "raft", Shares: []replicationstatus.Share{{State: state, Partitions: []int32{0}}}}},
+		Loglets: []replicationstatus.Loglet{{ID: 2, Backend: "raft", Leader: leader, Members: []replicationstatus.Member{{Broker: 1, InSync: true}, {Broker: 2, InSync: true}, last}}},
 	}
 }
 
@@ -73,25 +73,29 @@ func TestJudge(t *testing.T) {
 		want    []string // every rule that is not ok, with its message
 	}{
 		{"all is well", func(*Facts) {}, true, nil},
-		{"a consensus topic", func(f *Facts) { carry(f, replication.State{Now: "raft"}, 1, replication.Member{InSync: true}) }, true, nil},
-		{"a loglet has no majority", func(f *Facts) { carry(f, replication.State{Now: "raft"}, -1, replication.Member{}) }, false, []string{
+		{"a consensus topic", func(f *Facts) {
+			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{InSync: true})
+		}, true, nil},
+		{"a loglet has no majority", func(f *Facts) { carry(f, replicationstatus.State{Now: "raft"}, -1, replicationstatus.Member{}) }, false, []string{
 			"loglet-leaders failed: loglet 2 of raft has no leader; it needs 2 of brokers [1,2,3]",
 		}},
-		{"a new loglet has no leader yet", func(f *Facts) { carry(f, replication.State{Now: "isr", Why: "waiting"}, -1, replication.Member{}) }, true, []string{
+		{"a new loglet has no leader yet", func(f *Facts) {
+			carry(f, replicationstatus.State{Now: "isr", Why: "waiting"}, -1, replicationstatus.Member{})
+		}, true, []string{
 			"topic-replication warning: orders: partition 0 is on isr: waiting",
 		}},
 		{"a member lags", func(f *Facts) {
-			carry(f, replication.State{Now: "raft"}, 1, replication.Member{LagBytes: 700, LagMillis: 4210, SilentMillis: 190})
+			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{LagBytes: 700, LagMillis: 4210, SilentMillis: 190})
 		}, true, []string{"loglet-members warning: loglet 2 of raft: broker 3 is 700 bytes and 4.2s behind, and last reported 200ms ago"}},
 		{"a member is broken", func(f *Facts) {
-			carry(f, replication.State{Now: "raft"}, 1, replication.Member{InSync: true, Broken: "disk full"})
+			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{InSync: true, Broken: "disk full"})
 		}, true, []string{"loglet-members warning: loglet 2 of raft: broker 3 cannot apply the log: disk full"}},
 		{"a backend does not start", func(f *Facts) {
-			f.Replication.Troubles = []replication.Trouble{{Broker: 2, Backend: "raft", Why: "port in use"}}
+			f.Replication.Troubles = []replicationstatus.Trouble{{Broker: 2, Backend: "raft", Why: "port in use"}}
 		}, true, []string{"topic-backends warning: raft fails on broker 2: port in use"}},
 		{"a consensus topic needs a majority in sync", func(f *Facts) {
 			partition(f, kadm.PartitionDetail{Leader: 1, ISR: []int32{1}})
-			f.MinISR["orders"], f.Replication.Topics = 1, map[string]replication.Topic{"orders": {Wanted: "raft"}}
+			f.MinISR["orders"], f.Replication.Topics = 1, map[string]replicationstatus.Topic{"orders": {Wanted: "raft"}}
 		}, false, []string{
 			"min-isr failed: orders-0: in sync [1], quorate.replication=raft needs 2", "full-isr failed: orders-0: replicas [1,2,3], in sync [1]",
 		}},
@@ -108,7 +112,7 @@ func TestJudge(t *testing.T) {
 			f.Quorum.CurrentVoters[2].LogEndOffset, f.Quorum.CurrentVoters[2].LastFetchTimestamp = -1, -1
 		}, true, nil},
 		{"a fixed member has lost its disk", func(f *Facts) {
-			f.Log = &backendswitch.Overview{Observers: []backendswitch.Observer{{Broker: 3, Replica: 4}}}
+			f.Log = &switchstatus.Overview{Observers: []switchstatus.Observer{{Broker: 3, Replica: 4}}}
 			f.Evidence.Views = map[int32]diagnosis.View{3: {Broker: 3, MissingVote: humanize.DescribeLostVoter(3)}}
 		}, false, []string{
 			"metadata-voters failed: " + humanize.DescribeLostVoter(3) + "; 2 of 3 voters available: no further voter may fail",
@@ -130,20 +134,20 @@ func TestJudge(t *testing.T) {
 		}},
 		{"an observer beside two voters did not answer", func(f *Facts) {
 			learner(f, nil)
-			f.Log = &backendswitch.Overview{Observers: []backendswitch.Observer{{Broker: 3}}}
+			f.Log = &switchstatus.Overview{Observers: []switchstatus.Observer{{Broker: 3}}}
 		}, true, []string{"metadata-voters warning: " + noMargin}},
 		{"a learner beside three voters did not answer", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}}
 		}, true, []string{"metadata-learners warning: the replica on node 4 does not vote: it is joining, or was demoted"}},
 		{"an observer is no learner", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}, {ReplicaID: 5}}
-			f.Log = &backendswitch.Overview{Observers: []backendswitch.Observer{{Broker: 4}}}
+			f.Log = &switchstatus.Overview{Observers: []switchstatus.Observer{{Broker: 4}}}
 		}, true, []string{"metadata-learners warning: the replica on node 5 does not vote: it is joining, or was demoted"}},
 		{"a switch is running", func(f *Facts) {
-			f.Log = &backendswitch.Overview{Switch: backendswitch.Status{From: "a", To: "b", Step: "retire", WaitingFor: []int32{3}}}
+			f.Log = &switchstatus.Overview{Switch: switchstatus.Status{From: "a", To: "b", Step: "retire", WaitingFor: []int32{3}}}
 		}, true, []string{"backend-switch warning: switching from a to b: step 6 of 6, retire (stopping the old backend); waiting for node 3"}},
 		{"a switch was given up, and the files were changed back", func(f *Facts) {
-			f.Log = &backendswitch.Overview{Switch: backendswitch.Status{GivenUp: "no leader"}}
+			f.Log = &switchstatus.Overview{Switch: switchstatus.Status{GivenUp: "no leader"}}
 		}, true, nil},
 		{"the leader reports no fetch time for itself", func(f *Facts) {
 			f.Quorum.CurrentVoters[0].LastFetchTimestamp = -1

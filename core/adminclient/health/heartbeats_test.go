@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Broker 3 has not answered, and broker 1 is the controller.
@@ -36,7 +36,7 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 		{name: "the client's link is slow", beat: 150 * time.Millisecond, fenced: never, late: true, takes: 2 * heartbeatPause},
 		{name: "it has just died, and the link is slow", beat: -time.Millisecond, fenced: never, late: true, unheard: true, takes: silenceWait},
 		{name: "the controller has just died too", fenced: never, late: true, err: errors.New("EOF"), unheard: true},
-		{name: "a broker without views", fenced: never, late: true, err: adminapi.ErrUnsupported},
+		{name: "a broker without views", fenced: never, late: true, err: adminrpc.ErrUnsupported},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

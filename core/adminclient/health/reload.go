@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 )
 
 // reloadRule only warns, because the node continues with the configuration that it had.
@@ -13,7 +13,7 @@ const reloadRule = "config-reloaded"
 
 // configReloaded names the nodes whose config files are not in effect.
 func configReloaded(f Facts) []string {
-	refused := backendswitch.RefusedReloads{}
+	refused := switchstatus.RefusedReloads{}
 	waiting := map[string][]int32{} // by their keys
 	var unusable []int32
 	for _, id := range slices.Sorted(maps.Keys(f.Evidence.Views)) {

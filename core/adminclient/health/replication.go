@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core/adminclient/replication"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -18,7 +18,7 @@ func belowMinISR(f Facts, p kadm.PartitionDetail) string {
 		return fmt.Sprintf("in sync %s, min.insync.replicas is %d", ids(p.ISR), f.MinISR[p.Topic])
 	}
 	wanted, majority := f.Replication.Topics[p.Topic].Mechanism(), len(p.Replicas)/2+1
-	if wanted != replication.InSyncReplicas && len(p.Replicas)%2 == 1 && len(p.ISR) < majority {
+	if wanted != replicationstatus.InSyncReplicas && len(p.Replicas)%2 == 1 && len(p.ISR) < majority {
 		return fmt.Sprintf("in sync %s, quorate.replication=%s needs %d", ids(p.ISR), wanted, majority)
 	}
 	return ""
@@ -26,23 +26,23 @@ func belowMinISR(f Facts, p kadm.PartitionDetail) string {
 
 // carrying returns the loglets that decide for at least one partition. Partitions that are only joining do not depend
 // on theirs yet.
-func carrying(r replication.Report) []replication.Loglet {
+func carrying(r replicationstatus.Report) []replicationstatus.Loglet {
 	used := map[uint64]bool{}
 	for _, t := range r.Topics {
 		for _, s := range t.Shares {
-			used[s.Loglet] = used[s.Loglet] || s.Now != replication.InSyncReplicas
+			used[s.Loglet] = used[s.Loglet] || s.Now != replicationstatus.InSyncReplicas
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.Loglets), func(l replication.Loglet) bool { return !used[l.ID] })
+	return slices.DeleteFunc(slices.Clone(r.Loglets), func(l replicationstatus.Loglet) bool { return !used[l.ID] })
 }
 
 func logletLeaders(f Facts) (problems []string) {
 	states := f.Evidence.Logs().Loglets
 	for _, l := range carrying(f.Replication) {
 		switch state := states[l.ID]; {
-		case state == commitstatus.NoCommits:
+		case state == commithealth.NoCommits:
 			problems = append(problems, fmt.Sprintf("loglet %d of %s %s", l.ID, l.Name(), state.Problem()))
-		case l.Leader < 0, state == commitstatus.NoLeader && f.Evidence.Views[l.Leader].Logs.Loglets[l.ID] == state:
+		case l.Leader < 0, state == commithealth.NoLeader && f.Evidence.Views[l.Leader].Logs.Loglets[l.ID] == state:
 			problems = append(problems, fmt.Sprintf("loglet %d of %s has no leader; it needs %d of brokers %s", l.ID, l.Name(), len(l.Members)/2+1, ids(l.Brokers())))
 		}
 	}
@@ -60,14 +60,14 @@ func logletMembers(f Facts) (problems []string) {
 	return problems
 }
 
-func memberProblem(m replication.Member) string {
+func memberProblem(m replicationstatus.Member) string {
 	switch {
 	case m.Broken != "":
 		return "cannot apply the log: " + m.Broken
 	case m.LagBytes < 0:
 		return "is out of sync, and its lag is not known"
 	}
-	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", humanize.Plural(m.LagBytes, "byte"), replication.Millis(m.LagMillis), replication.Millis(m.SilentMillis))
+	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", humanize.Plural(m.LagBytes, "byte"), replicationstatus.Millis(m.LagMillis), replicationstatus.Millis(m.SilentMillis))
 }
 
 func topicBackends(f Facts) (problems []string) {

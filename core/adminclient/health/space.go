@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // SpaceRule warns of a disk that is low on space, and fails for one that is full.
@@ -23,7 +23,7 @@ func diskSpace(f Facts) (problems []string) {
 }
 
 // withFullDisks puts the full disks before the other causes. They explain why their nodes are sidelined.
-func withFullDisks(all []diagnosis.Cause, reports []adminapi.Report) []diagnosis.Cause {
+func withFullDisks(all []diagnosis.Cause, reports []adminrpc.Report) []diagnosis.Cause {
 	var full []diagnosis.Cause
 	for _, r := range reports {
 		if !r.Space.Full {
@@ -40,20 +40,20 @@ func withFullDisks(all []diagnosis.Cause, reports []adminapi.Report) []diagnosis
 
 // topicRemedies holds the advice for each kind of topic, in the order in which it is given. Internal topics have none.
 var topicRemedies = []struct {
-	cleanup adminapi.Cleanup
+	cleanup adminrpc.Cleanup
 	format  string
 }{
 	{"", "trim, delete or shorten the retention of %s"},
-	{adminapi.Tiered, "lower local.retention.ms or local.retention.bytes of %s"},
-	{adminapi.TrimsOnly, "trim or delete %s"},
-	{adminapi.Mirrored, "delete records of %s at the mirror's source"},
-	{adminapi.CompactedLate, "lower min.compaction.lag.ms of %s"},
-	{adminapi.CompactionStuck, "delete %s, whose compaction cannot continue"},
-	{adminapi.Compacted, "delete %s, where compaction already removes what it can"},
+	{adminrpc.Tiered, "lower local.retention.ms or local.retention.bytes of %s"},
+	{adminrpc.TrimsOnly, "trim or delete %s"},
+	{adminrpc.Mirrored, "delete records of %s at the mirror's source"},
+	{adminrpc.CompactedLate, "lower min.compaction.lag.ms of %s"},
+	{adminrpc.CompactionStuck, "delete %s, whose compaction cannot continue"},
+	{adminrpc.Compacted, "delete %s, where compaction already removes what it can"},
 }
 
 // remedies lists what would free space on a full broker.
-func remedies(r adminapi.Report) (steps []string) {
+func remedies(r adminrpc.Report) (steps []string) {
 	s := r.Space
 	if s.CommitLog {
 		return []string{"remove other programs' files from the disk of " + s.Dir, "grow that volume"}
@@ -79,7 +79,7 @@ func remedies(r adminapi.Report) (steps []string) {
 }
 
 // growth advises more space, and says how much compaction is waiting for.
-func growth(s adminapi.Space) string {
+func growth(s adminrpc.Space) string {
 	var waiting []string
 	var lacks int64
 	for _, t := range s.Largest {
@@ -101,7 +101,7 @@ func growth(s adminapi.Space) string {
 }
 
 // describeLowSpace describes a broker that is running out of disk space.
-func describeLowSpace(s adminapi.Space, broker int32) string {
+func describeLowSpace(s adminrpc.Space, broker int32) string {
 	if s.Limit > 0 {
 		s.Dir += ", which disk.max.bytes limits to " + humanize.Bytes(s.Limit) + ","
 	}

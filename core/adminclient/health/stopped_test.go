@@ -4,20 +4,20 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/core/adminclient/replication"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestEachStoppedLogIsNamedOnce(t *testing.T) {
-	on := func(loglet uint64) replication.Topic {
-		return replication.Topic{Shares: []replication.Share{{Loglet: loglet}}}
+	on := func(loglet uint64) replicationstatus.Topic {
+		return replicationstatus.Topic{Shares: []replicationstatus.Share{{Loglet: loglet}}}
 	}
 	got := logsAgree(Facts{
-		Replication: replication.Report{Topics: map[string]replication.Topic{"b": on(4), "a": on(4), "other": on(5)}},
-		Storage: []adminapi.Report{
-			{Stopped: []adminapi.StoppedLog{{Loglet: 4, Backend: "mine", Index: 9, Broker: 1, Reason: "later"}}},
+		Replication: replicationstatus.Report{Topics: map[string]replicationstatus.Topic{"b": on(4), "a": on(4), "other": on(5)}},
+		Storage: []adminrpc.Report{
+			{Stopped: []adminrpc.StoppedLog{{Loglet: 4, Backend: "mine", Index: 9, Broker: 1, Reason: "later"}}},
 			{},
-			{Stopped: []adminapi.StoppedLog{{Loglet: 4, Backend: "mine", Index: 7, Broker: 3, Reason: "first"}, {Backend: "yours", Index: 8, Broker: 2, Reason: "why"}}},
+			{Stopped: []adminrpc.StoppedLog{{Loglet: 4, Backend: "mine", Index: 7, Broker: 3, Reason: "first"}, {Backend: "yours", Index: 8, Broker: 2, Reason: "why"}}},
 		},
 	})
 	want := []string{

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // objectStore requires all brokers to have the same working store, or none.
 func objectStore(f Facts) (problems []string) {
-	wanted := slices.ContainsFunc(f.Storage, func(r adminapi.Report) bool { return r.Tiering.Store != nil || r.Tiering.Partitions > 0 })
-	var first *adminapi.Report // that has marks
+	wanted := slices.ContainsFunc(f.Storage, func(r adminrpc.Report) bool { return r.Tiering.Store != nil || r.Tiering.Partitions > 0 })
+	var first *adminrpc.Report // that has marks
 	var withheld, hazard string
 	for _, r := range f.Storage {
 		switch s := r.Tiering.Store; {

@@ -5,16 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestForgottenTransactions(t *testing.T) {
 	at := time.Date(2027, 1, 3, 14, 48, 17, 0, time.UTC)
-	named := adminapi.ForgottenTransaction{Topic: "orders", Partition: 2, ProducerID: 7, FirstOffset: 1505, Aborted: at}
-	got := forgottenTransactions(Facts{Storage: []adminapi.Report{
-		{Broker: 1, Forgotten: []adminapi.ForgottenTransaction{named}},
+	named := adminrpc.ForgottenTransaction{Topic: "orders", Partition: 2, ProducerID: 7, FirstOffset: 1505, Aborted: at}
+	got := forgottenTransactions(Facts{Storage: []adminrpc.Report{
+		{Broker: 1, Forgotten: []adminrpc.ForgottenTransaction{named}},
 		{Broker: 2},
-		{Broker: 3, Forgotten: []adminapi.ForgottenTransaction{named, named, {Aborted: at}}},
+		{Broker: 3, Forgotten: []adminrpc.ForgottenTransaction{named, named, {Aborted: at}}},
 	}})
 	const why, see = " at 2027-01-03T14:48:17Z, because its coordinator had forgotten it", "; see docs/operations/transactions.md"
 	want := []string{

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // NeedsPermission is the Finding.Unchecked of the rules that a client may not check.
@@ -48,7 +48,7 @@ func (u *Unseen) addBrokers(f Facts) {
 		if f.Versions[id] == nil {
 			u.Silent = append(u.Silent, id)
 		}
-		if !slices.ContainsFunc(f.Storage, func(r adminapi.Report) bool { return r.Broker == id && r.Error == "" }) {
+		if !slices.ContainsFunc(f.Storage, func(r adminrpc.Report) bool { return r.Broker == id && r.Error == "" }) {
 			u.Storage = append(u.Storage, id)
 		}
 	}
@@ -67,12 +67,12 @@ func mayHideTopics(ctx context.Context, broker kmsg.Requestor) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
-func (f Facts) hidden() replication.Hidden {
-	return *cmp.Or(f.Replication.Hidden, new(replication.Hidden))
+func (f Facts) hidden() replicationstatus.Hidden {
+	return *cmp.Or(f.Replication.Hidden, new(replicationstatus.Hidden))
 }
 
 // hiddenProblems counts the partitions that break a rule, and that the client may not describe.
-func hiddenProblems(rule string, h replication.Hidden) []string {
+func hiddenProblems(rule string, h replicationstatus.Hidden) []string {
 	n, what := 0, ""
 	switch rule {
 	case "no-offline-partitions":
@@ -152,7 +152,7 @@ func when(holds bool, why string) string {
 // MissesAnswers reports whether a broker that is not fenced has failed to answer, so that asking again may show more.
 func (r Report) MissesAnswers() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.HasSuffix(f.Unchecked, noAnswer) }) ||
-		slices.ContainsFunc(r.Storage, func(s adminapi.Report) bool { return s.Error != "" })
+		slices.ContainsFunc(r.Storage, func(s adminrpc.Report) bool { return s.Error != "" })
 }
 
 // ofBrokers puts brokers into a sentence, or returns "" if there are none.

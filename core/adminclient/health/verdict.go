@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -49,7 +49,7 @@ func (r Report) Verdict() string {
 		return "The cluster's health is not known: it could not be asked."
 	case slices.Equal(failed, []string{NodesRule}) && len(r.Causes) == 1 && r.Causes[0].Kind == diagnosis.Address:
 		return "The cluster is not healthy: several brokers have the same address."
-	case r.Logs.Metadata == commitstatus.NoCommits && !slices.Contains(failed, "logs-agree"):
+	case r.Logs.Metadata == commithealth.NoCommits && !slices.Contains(failed, "logs-agree"):
 		return "The cluster is not healthy: the metadata log commits nothing."
 	case len(failed) > 0:
 		return "The cluster is not healthy: " + gravest(failed) + "."

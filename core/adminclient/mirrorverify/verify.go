@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 const (

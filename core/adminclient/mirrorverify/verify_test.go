@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // logOf reads a log with one character for each offset: a letter is a key, in upper case its tombstone, ? a record without

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // The limits of Count, for which a person waits.

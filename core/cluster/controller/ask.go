@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -16,7 +16,7 @@ import (
 type ask struct {
 	req         kmsg.Request
 	step        *metadata.Switch      // instead of req
-	report      *logletstate.Report   // likewise
+	report      *logletreport.Report  // likewise
 	resignation *Resignation          // likewise
 	tiers       *metadata.TierChanges // likewise
 	mirror      *mirrorAsk            // likewise

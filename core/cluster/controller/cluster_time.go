@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 )
 
 // Heartbeats carry each broker's clock, and their answers the cluster's time. So do registrations, because a broker opens
@@ -38,7 +38,7 @@ func timeIn(tags *kmsg.Tags, tag uint32) (at time.Time) {
 
 // clockPoll collects the nodes' clocks during one term.
 type clockPoll struct {
-	*clock.Poll
+	*clustertime.Poll
 	clusterID string
 }
 
@@ -90,7 +90,7 @@ func nodesOf(img *metadata.Image, o *Oversight) (ids []int32) {
 // learnTime takes the cluster's time from the controller's answer.
 func (r *Registration) learnTime(tags *kmsg.Tags) {
 	knew := r.cfg.Clock.Known()
-	r.cfg.Clock.Learn(clock.Span{Earliest: timeIn(tags, earliestTag), Latest: timeIn(tags, latestTag)})
+	r.cfg.Clock.Learn(clustertime.Span{Earliest: timeIn(tags, earliestTag), Latest: timeIn(tags, latestTag)})
 	if !knew && r.cfg.Clock.Known() {
 		r.log.Info("learned the cluster's time")
 	}
@@ -100,7 +100,7 @@ func (r *Registration) learnTime(tags *kmsg.Tags) {
 // logSkew logs once when this node's clock goes wrong, and once when it is right again.
 func (r *Registration) logSkew() {
 	span, own := r.cfg.Clock.Bounds(), r.cfg.Clock.Own()
-	skewed := span.Earliest.Sub(own) > clock.Tolerance || own.Sub(span.Latest) > clock.Tolerance
+	skewed := span.Earliest.Sub(own) > clustertime.Tolerance || own.Sub(span.Latest) > clustertime.Tolerance
 	switch {
 	case skewed && !r.skewed:
 		r.log.Warn("this node's clock is wrong; using the cluster's time", "clock", own, "cluster_time", span.Latest)

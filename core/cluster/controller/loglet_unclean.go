@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -19,7 +19,7 @@ const orphanTrusted = 3 * time.Second
 type orphans map[consensus.GroupID]map[int32]orphan
 
 type orphan struct {
-	*logletstate.State
+	*logletreport.State
 	broker int32
 	epoch  int64 // the broker's
 	at     time.Time
@@ -27,7 +27,7 @@ type orphan struct {
 
 // copyOf returns the member's log of a slot. A member that has not opened it reports none.
 func (o orphan) copyOf(slot uint32) (election.Copy, bool) {
-	n, ok := slices.BinarySearchFunc(o.Copies, slot, func(c logletstate.SlotCopy, slot uint32) int { return cmp.Compare(c.Slot, slot) })
+	n, ok := slices.BinarySearchFunc(o.Copies, slot, func(c logletreport.SlotCopy, slot uint32) int { return cmp.Compare(c.Slot, slot) })
 	if !ok {
 		return election.Copy{}, false
 	}
@@ -36,7 +36,7 @@ func (o orphan) copyOf(slot uint32) (election.Copy, bool) {
 
 // rolledBack reports whether the member keeps its group closed, because its disk is an older copy.
 func (o orphan) rolledBack() bool {
-	return slices.ContainsFunc(o.Copies, func(c logletstate.SlotCopy) bool { return c.LossRisk == election.RolledBack })
+	return slices.ContainsFunc(o.Copies, func(c logletreport.SlotCopy) bool { return c.LossRisk == election.RolledBack })
 }
 
 // mostComplete returns the survivor that has the most of a partition.
@@ -53,7 +53,7 @@ func mostComplete(survivors []orphan, p *metadata.Partition) int32 {
 
 // noteOrphan remembers a member without a leader. Once the loglet counts as abandoned, it holds the unclean elections
 // that topics allow. If the loglet is defunct, it holds them for all topics.
-func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletstate.State) {
+func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletreport.State) {
 	if d.orphans[l.ID] == nil {
 		d.orphans[l.ID] = map[int32]orphan{}
 	}

@@ -4,17 +4,17 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
 // orphanWith returns the state of a member without a leader whose slots have these ends.
-func orphanWith(risk election.LossRisk, ends ...int64) logletstate.State {
-	s := logletstate.State{Terms: 1}
+func orphanWith(risk election.LossRisk, ends ...int64) logletreport.State {
+	s := logletreport.State{Terms: 1}
 	for n, end := range ends {
 		s.Records += end
-		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: uint32(n + 1), LastEpoch: 1, End: end, LossRisk: risk})
+		s.Copies = append(s.Copies, logletreport.SlotCopy{Slot: uint32(n + 1), LastEpoch: 1, End: end, LossRisk: risk})
 	}
 	return s
 }
@@ -87,8 +87,8 @@ func TestSealFromBeforeARestartDoesNotCount(t *testing.T) {
 	s.set("quorate.replication", "isr")
 	s.restart(2, 2)
 	seal := func(holders ...int32) {
-		s.reportState(1, logletstate.State{
-			Terms: 1, Leads: true, InSync: holders, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3}, Sealed: []logletstate.Sealed{{Topic: orders, Slot: 1, Holders: holders}},
+		s.reportState(1, logletreport.State{
+			Terms: 1, Leads: true, InSync: holders, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3}, Sealed: []logletreport.Sealed{{Topic: orders, Slot: 1, Holders: holders}},
 		})
 	}
 	seal(1, 2)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -57,7 +57,7 @@ func (s steering) set(name, value string) {
 	s.commit(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: name, Value: &value})
 }
 
-func (s steering) report(broker int32, report logletstate.Report) {
+func (s steering) report(broker int32, report logletreport.Report) {
 	s.test.Helper()
 	b, _ := s.delta.Broker(broker)
 	report.Broker, report.BrokerEpoch = broker, b.Epoch
@@ -70,22 +70,22 @@ func (s steering) report(broker int32, report logletstate.Report) {
 func (s steering) partition() *metadata.Partition { return s.delta.Partition(orders, 0) }
 
 // reportState reports the state of the first partition's loglet.
-func (s steering) reportState(broker int32, state logletstate.State) {
+func (s steering) reportState(broker int32, state logletreport.State) {
 	s.test.Helper()
 	state.Loglet = s.partition().Slot.Loglet
-	s.report(broker, logletstate.Report{State: &state})
+	s.report(broker, logletreport.Report{State: &state})
 }
 
 func (s steering) leads(broker, terms int32, inSync ...int32) {
-	s.reportState(broker, logletstate.State{Terms: terms, Leads: true, InSync: inSync})
+	s.reportState(broker, logletreport.State{Terms: terms, Leads: true, InSync: inSync})
 }
 
 func (s steering) askToJoin() {
-	s.report(s.partition().Leader, logletstate.Report{Joins: []logletstate.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch, End: 42}}})
+	s.report(s.partition().Leader, logletreport.Report{Joins: []logletreport.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch, End: 42}}})
 }
 
 func (s steering) seal(broker, terms int32, holders ...int32) {
-	s.reportState(broker, logletstate.State{Terms: terms, Leads: true, InSync: holders, Sealed: []logletstate.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
+	s.reportState(broker, logletreport.State{Terms: terms, Leads: true, InSync: holders, Sealed: []logletreport.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
 }
 
 // carriedSteering has put the partition on a, where broker 1 leads it in epoch 1.
@@ -138,7 +138,7 @@ func TestPartitionMovesBetweenBackends(t *testing.T) {
 // The leader releases its hold when the partition epoch changes, so no copy of the request may succeed afterwards.
 func TestRefusedJoinChangesThePartitionEpoch(t *testing.T) {
 	s := newSteering(t)
-	early := logletstate.Report{Joins: []logletstate.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch}}}
+	early := logletreport.Report{Joins: []logletreport.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch}}}
 	s.report(1, early)
 	if s.partition().PartitionEpoch == early.Joins[0].PartitionEpoch {
 		t.Error("the partition epoch is unchanged")
@@ -156,7 +156,7 @@ func TestReasonsToLeave(t *testing.T) {
 			s.commit(metadata.PartitionChangeRecord{TopicID: orders, Replicas: []int32{2, 1, 3}})
 		},
 		"broker 3 is far behind": func(s steering) {
-			s.reportState(1, logletstate.State{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
+			s.reportState(1, logletreport.State{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
 		},
 		"broker 3 no longer has the ": func(s steering) { s.commit(metadata.OffersRecord{Broker: 3}) },
 		"broker 3 has moved a to x:1": func(s steering) {
@@ -255,7 +255,7 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 	if !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
-	s.reportState(2, logletstate.State{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true})
+	s.reportState(2, logletreport.State{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true})
 	if returning() {
 		t.Error("a leader that cannot hand over is still asked to")
 	}
@@ -289,12 +289,12 @@ func TestUncleanElectionEndsALoglet(t *testing.T) {
 			return protocol.CodeOf(s.elector.electOne("orders", 0, uncleanElection, aliveBrokers(s.delta)))
 		}
 		s.commit(fence(1))
-		s.reportState(3, logletstate.State{Terms: 1, Records: 200})
+		s.reportState(3, logletreport.State{Terms: 1, Records: 200})
 		s.now = s.now.Add(time.Minute)
-		s.reportState(2, logletstate.State{Terms: 1, Records: 100, Abandoned: true})
+		s.reportState(2, logletreport.State{Terms: 1, Records: 100, Abandoned: true})
 		wantCode(t, "while broker 3 may have a leader", elect(), protocol.EligibleLeadersNotAvailable)
 		s.want("a", "a has no leader; it needs 2 of brokers [1 2 3]", "leader -1, epoch 1, ISR [2 3]")
-		s.reportState(3, logletstate.State{Terms: 1, Records: 200, Abandoned: true})
+		s.reportState(3, logletreport.State{Terms: 1, Records: 200, Abandoned: true})
 		if !automatic {
 			wantCode(t, "election", elect(), protocol.None)
 		}

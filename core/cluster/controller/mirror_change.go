@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 )
 
 // MirrorCall is the name of the call that takes a MirrorChange to the controller. Controller.ChangeMirror answers it.

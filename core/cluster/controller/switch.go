@@ -16,7 +16,7 @@ import (
 const switchTag = 10004
 
 // Switches exchanges messages about switches of the consensus backend through heartbeats.
-// *metalog.Log implements it. No method may block.
+// *backendswitch.Log implements it. No method may block.
 type Switches interface {
 	// Report returns this broker's message, and a channel that is closed when it changes.
 	Report() ([]byte, <-chan struct{})

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // interval is the time between two comparisons with a peer, while a log grows.
@@ -80,9 +80,9 @@ func (w *Watch) stops() []checksum.Stop {
 }
 
 // Stopped describes the stops that are in force.
-func (w *Watch) Stopped() (logs []adminapi.StoppedLog) {
+func (w *Watch) Stopped() (logs []adminrpc.StoppedLog) {
 	for _, s := range w.stops() {
-		l := adminapi.StoppedLog{Backend: s.Backend, Index: s.Index, Broker: s.Broker, Reason: s.Reason}
+		l := adminrpc.StoppedLog{Backend: s.Backend, Index: s.Index, Broker: s.Broker, Reason: s.Reason}
 		if s.Group != consensus.Metadata {
 			l.Loglet = uint64(s.Group)
 		}

@@ -2,16 +2,16 @@ package membership
 
 import (
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
 // LocalLog describes this node's replica of the metadata log, across promotions and switches of the backend.
 type LocalLog struct {
 	Client      consensus.Client
-	Chain       *metalog.Log     // nil if the backend cannot be switched
-	Observer    *observer.Client // nil unless the node started as an observer
-	Incarnation string           // the cluster's incarnation when the node started
+	Chain       *backendswitch.Log // nil if the backend cannot be switched
+	Observer    *observer.Client   // nil unless the node started as an observer
+	Incarnation string             // the cluster's incarnation when the node started
 }
 
 // Generation returns the log that this broker's replica belongs to; ok is false on an observer.
@@ -51,7 +51,7 @@ func (l LocalLog) Generations() (all []observer.Generation) {
 		return nil
 	}
 	state := l.Chain.State()
-	for _, g := range []*metalog.Generation{&state.Current, state.Next, state.Previous} {
+	for _, g := range []*backendswitch.Generation{&state.Current, state.Next, state.Previous} {
 		if g != nil {
 			all = append(all, observer.Generation{Number: g.Number, Backend: g.Backend})
 		}

@@ -3,11 +3,11 @@ package coordinatortest
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 )
 
 // SetClusterTime tells c that the cluster's time is offset from this machine's.
-func SetClusterTime(c *clock.Cluster, offset time.Duration) {
+func SetClusterTime(c *clustertime.Cluster, offset time.Duration) {
 	now := time.Now().Add(offset)
-	c.Learn(clock.Span{Earliest: now, Latest: now})
+	c.Learn(clustertime.Span{Earliest: now, Latest: now})
 }

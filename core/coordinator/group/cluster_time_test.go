@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/coordinatortest"
 	"github.com/quorate/quorate/protocol"
 )
@@ -14,7 +14,7 @@ const month = 30 * 24 * time.Hour
 func TestOffsetsAgeByTheClustersTime(t *testing.T) {
 	for _, offset := range []time.Duration{-month, month} {
 		for _, isMember := range []bool{false, true} {
-			cluster := clock.New(nil)
+			cluster := clustertime.New(nil)
 			scenario(t, func(c *Config) { c.Shard.Clock = cluster }, func(t *testing.T, b *broker) {
 				coordinatortest.SetClusterTime(cluster, offset)
 				c := b.consumer()
@@ -37,7 +37,7 @@ func TestOffsetsAgeByTheClustersTime(t *testing.T) {
 }
 
 func TestNoOffsetExpiresBeforeTheTimeIsKnown(t *testing.T) {
-	cluster := clock.New(nil)
+	cluster := clustertime.New(nil)
 	scenario(t, func(c *Config) { c.Shard.Clock = cluster }, func(t *testing.T, b *broker) {
 		req := b.consumer().commitRequest("orders", 0, 5)
 		req.Generation = -1

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/replication/mirror/offsets"
+	"github.com/quorate/quorate/core/replication/mirror/offsetmessages"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -23,11 +23,11 @@ type machine struct {
 	sweep   *coordinator.Timer // looks for offsets and groups that are no longer needed
 	purge   *coordinator.Timer // continues purgeOrphans
 
-	readings map[string]offsets.Reading // the latest of each mirror
+	readings map[string]offsetmessages.Reading // the latest of each mirror
 }
 
 func newMachine(cfg Config, images Images, timers *coordinator.Timers, log *slog.Logger) *machine {
-	m := &machine{env: &env{cfg: cfg, images: images, timers: timers, log: log}, offsets: newOffsetStore(), readings: map[string]offsets.Reading{}}
+	m := &machine{env: &env{cfg: cfg, images: images, timers: timers, log: log}, offsets: newOffsetStore(), readings: map[string]offsetmessages.Reading{}}
 	m.groups = &directory{env: m.env, offsets: m.offsets, byID: map[string][]layer{}}
 	m.sweep, m.purge = timers.New("", m.sweepOffsets), timers.New("", m.purgeOrphans)
 	return m

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // Position is how far a group has consumed.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -20,7 +20,7 @@ type Config struct {
 	// DeadLetters writes the dead letters of the groups that have a topic for them.
 	DeadLetters DeadLetterWriter
 	// Clock tells the cluster's time. Nil means the machine's clock.
-	Clock *clock.Cluster
+	Clock *clustertime.Cluster
 }
 
 // Settings are the settings of one group.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const segment = "/simulated/jobs-0/00000000000000000000.log"
@@ -48,7 +48,7 @@ func TestOnlyTheOperatorSkipsDamage(t *testing.T) {
 		b.want("at the damage", m.fetch(acking(0, 1, accept)), "0:INVALID_RECORD")
 		b.want("another partition", m.fetch(adding(1)), "0:INVALID_RECORD 1:[{0 0 1}]")
 		b.want("no attempt is used up", b.store.state(), "{2 [{2 5 1 0}] 0}")
-		b.want("skip", b.replicas.Repairs().Repairer.Skip(adminapi.PartitionRange{Topic: "jobs", First: 2, Last: 3}), true)
+		b.want("skip", b.replicas.Repairs().Repairer.Skip(adminrpc.PartitionRange{Topic: "jobs", First: 2, Last: 3}), true)
 		b.want("afterwards", m.fetch(), "0:[{4 5 2}]")
 		b.want("stored", b.store.state(), "{4 [{4 5 2 0}] 0}")
 	})
@@ -93,7 +93,7 @@ func TestALetterWaitsForItsDamagedRecord(t *testing.T) {
 			b.createForLetters(dlq)
 			b.want("blocked", b.blocked(), fmt.Sprintf("[workers jobs unreadable %d]", 6-first))
 			b.want("the start", b.store.state().Start, first)
-			b.want("skip", b.replicas.Repairs().Repairer.Skip(adminapi.PartitionRange{Topic: "jobs", First: first, Last: first + 1}), true)
+			b.want("skip", b.replicas.Repairs().Repairer.Skip(adminrpc.PartitionRange{Topic: "jobs", First: first, Last: first + 1}), true)
 			b.want("letters", b.letters(dlq), want)
 			b.want("stored", b.store.state(), "{6 [] 0}")
 		})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // EndsCall is the name under which brokers ask each other for the ends of partitions.

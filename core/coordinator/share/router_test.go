@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // peers answers the calls to other brokers.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/coordinatortest"
 	"github.com/quorate/quorate/protocol"
 )
@@ -15,7 +15,7 @@ const month = 30 * 24 * time.Hour
 
 func TestTransactionsAgeByTheClustersTime(t *testing.T) {
 	for _, offset := range []time.Duration{-month, month} {
-		cluster := clock.New(nil)
+		cluster := clustertime.New(nil)
 		scenario(t, func(t *testing.T, b *broker) {
 			coordinatortest.SetClusterTime(cluster, offset)
 			b.begin("a", true, 0)
@@ -45,5 +45,5 @@ func TestTimeoutNeedsNoClusterTime(t *testing.T) {
 		b.wantState("a", "CompleteAbort")
 		time.Sleep(month)
 		b.wantState("a", "CompleteAbort")
-	}, func(c *Config) { c.Shard.Clock = clock.New(nil) })
+	}, func(c *Config) { c.Shard.Clock = clustertime.New(nil) })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -39,7 +39,7 @@ type Sweeper struct {
 	seen map[replica.OpenTransaction]bool // by the previous sweep
 
 	mu      sync.Mutex
-	aborted []adminapi.ForgottenTransaction // oldest first
+	aborted []adminrpc.ForgottenTransaction // oldest first
 }
 
 // NewSweeper returns a Sweeper that uses the configuration and the metadata of this broker's coordinator.
@@ -146,14 +146,14 @@ func (s *Sweeper) abort(ctx context.Context, x replica.OpenTransaction) {
 	if len(s.aborted) == maxReported {
 		s.aborted = slices.Delete(s.aborted, 0, 1)
 	}
-	s.aborted = append(s.aborted, adminapi.ForgottenTransaction{
+	s.aborted = append(s.aborted, adminrpc.ForgottenTransaction{
 		Topic: x.Topic, Partition: x.Partition, ProducerID: x.ProducerID, FirstOffset: x.First, Aborted: time.Now().UTC(), //nolint:forbidigo // a date
 	})
 }
 
 // Aborted returns the transactions that were aborted recently, oldest first.
-func (s *Sweeper) Aborted() []adminapi.ForgottenTransaction {
+func (s *Sweeper) Aborted() []adminrpc.ForgottenTransaction {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(s.aborted), func(x adminapi.ForgottenTransaction) bool { return time.Since(x.Aborted) > reportFor })
+	return slices.DeleteFunc(slices.Clone(s.aborted), func(x adminrpc.ForgottenTransaction) bool { return time.Since(x.Aborted) > reportFor })
 }

@@ -6,17 +6,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // describeLogDirs answers DescribeLogDirs (key 35), v1 to v5: this broker's only log directory,
-// with either the requested replicas or all replicas. It also carries the calls of package adminapi.
+// with either the requested replicas or all replicas. It also carries the calls of package adminrpc.
 //
 //	v3  an error for the whole request
 //	v4  the size of the file system and its free space (KIP-827)
 //	v5  is_cordoned (KIP-1066)
 func (a *storageAPI) describeLogDirs(ctx context.Context, s *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
-	if name, args := adminapi.Requested(req); name != "" {
+	if name, args := adminrpc.Requested(req); name != "" {
 		return a.answerStorage(ctx, a.auth.access(s, a.images.Current()), name, args), nil
 	}
 	type partition struct {

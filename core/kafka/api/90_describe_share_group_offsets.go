@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // describeShareGroupOffsets answers DescribeShareGroupOffsets (key 90), v0 to v1. A group without topics stands for all

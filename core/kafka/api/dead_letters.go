@@ -10,14 +10,14 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // namedBlockedGroups is how many groups a broker names in its report of dead letters that it cannot write.
 const namedBlockedGroups = 100
 
-func (a *storageAPI) blockedLetters(c access) []adminapi.BlockedLetters {
-	return adminapi.RedactBlocked(a.shares.BlockedLetters(), namedBlockedGroups,
+func (a *storageAPI) blockedLetters(c access) []adminrpc.BlockedLetters {
+	return adminrpc.RedactBlocked(a.shares.BlockedLetters(), namedBlockedGroups,
 		func(group string) bool { return c.may(acl.Describe, groupNamed(group)) },
 		func(topic string) bool { return !c.hides(topic) })
 }

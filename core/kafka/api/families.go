@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/kafka/telemetry"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // A family is a set of APIs that use the same components.
@@ -38,8 +38,8 @@ type Components struct {
 	Telemetry    *telemetry.Receiver
 	Members      func() []int32                         // the brokers that have a replica of the metadata log; may be nil
 	Tiers        Tiers                                  // may be nil
-	Stopped      func() []adminapi.StoppedLog           // may be nil
-	Forgotten    func() []adminapi.ForgottenTransaction // may be nil
+	Stopped      func() []adminrpc.StoppedLog           // may be nil
+	Forgotten    func() []adminrpc.ForgottenTransaction // may be nil
 }
 
 // New gives each family of APIs the components and settings that it uses, and registers its handlers.

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
-// storageAPI describes this broker's data directory, and answers the calls of package adminapi.
+// storageAPI describes this broker's data directory, and answers the calls of package adminrpc.
 type storageAPI struct {
 	self     localBroker
 	images   Images
@@ -22,13 +22,13 @@ type storageAPI struct {
 	mirrors  *mirror.Service
 	vitals   Vitals // may be nil
 	tiers    Tiers  // may be nil
-	stopped  func() []adminapi.StoppedLog
+	stopped  func() []adminrpc.StoppedLog
 	auth     *authorizer
 	creator  *topicCreator
 	log      *slog.Logger
 
 	admitsAnonymous, hasLogins bool                                   // see Config
-	forgotten                  func() []adminapi.ForgottenTransaction // may be nil
+	forgotten                  func() []adminrpc.ForgottenTransaction // may be nil
 }
 
 func (a *storageAPI) entries(p *pipeline) []entry {

@@ -4,7 +4,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/protocol/record"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
-// storageCall answers one call of package adminapi. The client may describe the cluster; the call checks any further
+// storageCall answers one call of package adminrpc. The client may describe the cluster; the call checks any further
 // permission itself.
 type storageCall struct {
 	name   string
@@ -22,23 +22,23 @@ type storageCall struct {
 
 func (a *storageAPI) calls() []storageCall {
 	return []storageCall{
-		onStorage(adminapi.Call[struct{}, enforcedReport](adminapi.Describe), a.describeEnforced),
+		onStorage(adminrpc.Call[struct{}, enforcedReport](adminrpc.Describe), a.describeEnforced),
 		onStorage(diagnosis.Describe, a.describeVitals),
-		onStorage(adminapi.ListAside, a.listAside),
-		onStorage(adminapi.ReadAside, a.readAside),
-		onStorage(adminapi.RemoveAside, a.removeAside),
-		onStorage(adminapi.CountLeftovers, a.countLeftovers),
-		onStorage(adminapi.ListMovedOff, a.listMovedOff),
-		onStorage(adminapi.StartScrub, a.startScrub),
-		onStorage(adminapi.DescribeScrub, a.describeScrub),
-		onStorage(adminapi.ListDamage, a.listDamage),
-		onStorage(adminapi.SkipDamage, a.skipDamage),
-		onStorage(adminapi.ListTiered, a.listTiered),
-		onStorage(adminapi.DescribeReadable, a.describeReadable),
+		onStorage(adminrpc.ListAside, a.listAside),
+		onStorage(adminrpc.ReadAside, a.readAside),
+		onStorage(adminrpc.RemoveAside, a.removeAside),
+		onStorage(adminrpc.CountLeftovers, a.countLeftovers),
+		onStorage(adminrpc.ListMovedOff, a.listMovedOff),
+		onStorage(adminrpc.StartScrub, a.startScrub),
+		onStorage(adminrpc.DescribeScrub, a.describeScrub),
+		onStorage(adminrpc.ListDamage, a.listDamage),
+		onStorage(adminrpc.SkipDamage, a.skipDamage),
+		onStorage(adminrpc.ListTiered, a.listTiered),
+		onStorage(adminrpc.DescribeReadable, a.describeReadable),
 	}
 }
 
-func onStorage[Req, Resp any](call adminapi.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
+func onStorage[Req, Resp any](call adminrpc.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
 	return storageCall{string(call), func(ctx context.Context, c access, args []byte) ([]byte, error) {
 		var req Req
 		if err := json.Unmarshal(args, &req); err != nil {
@@ -52,7 +52,7 @@ func onStorage[Req, Resp any](call adminapi.Call[Req, Resp], f func(context.Cont
 	}}
 }
 
-// answerStorage answers an unknown call with an empty body, which the caller reports as adminapi.ErrUnsupported.
+// answerStorage answers an unknown call with an empty body, which the caller reports as adminrpc.ErrUnsupported.
 func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
 	for _, call := range slices.Concat(a.calls(), a.mirrorCalls(), a.backupCalls()) {
 		if call.name != name {
@@ -60,18 +60,18 @@ func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, a
 		}
 		result, err := call.answer(ctx, c, args)
 		if refused, ok := errors.AsType[*protocol.Error](err); ok {
-			return adminapi.Response(int16(refused.Code), []byte(refused.Message))
+			return adminrpc.Response(int16(refused.Code), []byte(refused.Message))
 		}
 		if err != nil {
-			return adminapi.Response(int16(protocol.KafkaStorageError), []byte(err.Error()))
+			return adminrpc.Response(int16(protocol.KafkaStorageError), []byte(err.Error()))
 		}
-		return adminapi.Response(0, result)
+		return adminrpc.Response(0, result)
 	}
-	return adminapi.Response(0, nil)
+	return adminrpc.Response(0, nil)
 }
 
-func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (adminapi.Report, error) {
-	report := adminapi.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
+func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (adminrpc.Report, error) {
+	report := adminrpc.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
 	report.DeadLetters = a.blockedLetters(c)
 	report.Forgotten = a.forgottenTransactions(c)
 	report.Future = a.futureTimestamps(c)
@@ -79,7 +79,7 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (a
 		report.Stopped = a.stopped()
 	}
 	entries, err := a.replicas.Aside().List()
-	report.Aside = adminapi.Summarize(entries)
+	report.Aside = adminrpc.Summarize(entries)
 	if err != nil {
 		report.Error = err.Error()
 	}
@@ -87,20 +87,20 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (a
 }
 
 // futureTimestamps leaves out the topics that the client may not describe.
-func (a *storageAPI) futureTimestamps(c access) []adminapi.FutureTimestamp {
-	shown := slices.DeleteFunc(a.replicas.FutureTimestamps(), func(f adminapi.FutureTimestamp) bool { return c.hides(f.Topic) })
-	return shown[:min(len(shown), adminapi.MaxRanges)]
+func (a *storageAPI) futureTimestamps(c access) []adminrpc.FutureTimestamp {
+	shown := slices.DeleteFunc(a.replicas.FutureTimestamps(), func(f adminrpc.FutureTimestamp) bool { return c.hides(f.Topic) })
+	return shown[:min(len(shown), adminrpc.MaxRanges)]
 }
 
 // forgottenTransactions leaves out the details of topics that the client may not describe.
-func (a *storageAPI) forgottenTransactions(c access) []adminapi.ForgottenTransaction {
+func (a *storageAPI) forgottenTransactions(c access) []adminrpc.ForgottenTransaction {
 	if a.forgotten == nil {
 		return nil
 	}
 	all := a.forgotten()
 	for i, x := range all {
 		if c.hides(x.Topic) {
-			all[i] = adminapi.ForgottenTransaction{Aborted: x.Aborted}
+			all[i] = adminrpc.ForgottenTransaction{Aborted: x.Aborted}
 		}
 	}
 	return all

@@ -8,22 +8,22 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // maxListedAside is the number of entries in one response.
 const maxListedAside = 1000
 
-func (a *storageAPI) listAside(_ context.Context, c access, after string) ([]adminapi.Aside, error) {
+func (a *storageAPI) listAside(_ context.Context, c access, after string) ([]adminrpc.Aside, error) {
 	entries, err := a.replicas.Aside().List()
-	entries = slices.DeleteFunc(entries, func(e adminapi.Aside) bool { return e.Name <= after })
+	entries = slices.DeleteFunc(entries, func(e adminrpc.Aside) bool { return e.Name <= after })
 	return entries[:min(len(entries), maxListedAside)], err
 }
 
-func (a *storageAPI) readAside(_ context.Context, c access, at adminapi.Cursor) (adminapi.Page, error) {
+func (a *storageAPI) readAside(_ context.Context, c access, at adminrpc.Cursor) (adminrpc.Page, error) {
 	e, err := a.findAside(c, at.Name, acl.Read)
 	if err != nil {
-		return adminapi.Page{}, err
+		return adminrpc.Page{}, err
 	}
 	page, err := a.replicas.Aside().Read(e, at)
 	return page, asideError(err)
@@ -42,9 +42,9 @@ func (a *storageAPI) removeAside(_ context.Context, c access, name string) (none
 
 // findAside returns an entry if the client may alter the cluster and perform an operation on the entry's topic. The
 // permission on the topic is not enough, because the records may be those of an earlier topic with the same name.
-func (a *storageAPI) findAside(c access, name string, o acl.Operation) (adminapi.Aside, error) {
+func (a *storageAPI) findAside(c access, name string, o acl.Operation) (adminrpc.Aside, error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
-		return adminapi.Aside{}, err
+		return adminrpc.Aside{}, err
 	}
 	e, err := a.replicas.Aside().Find(name)
 	if err != nil || e.Topic == "" && o != acl.Read { // records of an unknown topic need the permission on all topics

@@ -5,55 +5,55 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
-func (a *storageAPI) startScrub(_ context.Context, c access, order adminapi.ScrubOrder) (adminapi.Scrub, error) {
+func (a *storageAPI) startScrub(_ context.Context, c access, order adminrpc.ScrubOrder) (adminrpc.Scrub, error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
-		return adminapi.Scrub{}, err
+		return adminrpc.Scrub{}, err
 	}
 	if order.Topic != "" {
 		if err := c.require(acl.Describe, topicNamed(order.Topic)); err != nil {
-			return adminapi.Scrub{}, err
+			return adminrpc.Scrub{}, err
 		}
 	}
 	for topic := range order.Partitions {
 		if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
-			return adminapi.Scrub{}, err
+			return adminrpc.Scrub{}, err
 		}
 	}
 	return a.replicas.Repairs().Orders.Start(order)
 }
 
-func (a *storageAPI) describeScrub(_ context.Context, c access, id int64) (adminapi.Scrub, error) {
+func (a *storageAPI) describeScrub(_ context.Context, c access, id int64) (adminrpc.Scrub, error) {
 	scrub, err := a.replicas.Repairs().Orders.Describe(id)
 	scrub.Damage = visibleDamage(c, scrub.Damage)
 	return scrub, err
 }
 
-func (a *storageAPI) listDamage(_ context.Context, c access, topic string) (adminapi.DamageSummary, error) {
+func (a *storageAPI) listDamage(_ context.Context, c access, topic string) (adminrpc.DamageSummary, error) {
 	if topic != "" {
 		if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
-			return adminapi.DamageSummary{}, err
+			return adminrpc.DamageSummary{}, err
 		}
 	}
 	return a.damageOf(c, topic), nil
 }
 
-func (a *storageAPI) damageOf(c access, topic string) adminapi.DamageSummary {
+func (a *storageAPI) damageOf(c access, topic string) adminrpc.DamageSummary {
 	all := a.replicas.Repairs().Repairer.List(topic)
 	if a.tiers != nil {
 		all = append(all, a.tiers.Losses(topic)...)
 	}
 	visible := visibleDamage(c, all)
-	return adminapi.DamageSummary{Total: len(all), Ranges: visible[:min(len(visible), adminapi.MaxRanges)]}
+	return adminrpc.DamageSummary{Total: len(all), Ranges: visible[:min(len(visible), adminrpc.MaxRanges)]}
 }
 
-func visibleDamage(c access, all []adminapi.Damage) []adminapi.Damage {
-	return slices.DeleteFunc(all, func(d adminapi.Damage) bool { return c.hides(d.Topic) })
+func visibleDamage(c access, all []adminrpc.Damage) []adminrpc.Damage {
+	return slices.DeleteFunc(all, func(d adminrpc.Damage) bool { return c.hides(d.Topic) })
 }
 
-func (a *storageAPI) skipDamage(_ context.Context, c access, r adminapi.PartitionRange) (none struct{}, err error) {
+func (a *storageAPI) skipDamage(_ context.Context, c access, r adminrpc.PartitionRange) (none struct{}, err error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
 		return none, err
 	}

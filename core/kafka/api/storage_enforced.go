@@ -3,22 +3,22 @@ package api
 import (
 	"context"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
-// enforcedReport is a adminapi.Report with the field "enforced", which release 06776868 reads. Without it, that release
+// enforcedReport is a adminrpc.Report with the field "enforced", which release 06776868 reads. Without it, that release
 // restores a backup regardless of the free space. Delete this file once 06776868 is no longer the previous release.
 type enforcedReport struct {
-	adminapi.Report
+	adminrpc.Report
 	Space enforcedSpace `json:"space"`
 }
 
 type enforcedSpace struct {
-	adminapi.Space
+	adminrpc.Space
 	Enforced bool `json:"enforced"`
 }
 
-func withEnforced(r adminapi.Report) enforcedReport {
+func withEnforced(r adminrpc.Report) enforcedReport {
 	return enforcedReport{Report: r, Space: enforcedSpace{Space: r.Space, Enforced: true}}
 }
 

@@ -3,12 +3,12 @@ package api
 import (
 	"context"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // countLeftovers counts in the order in which a replica passes the stages, so that it misses none.
-func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (adminapi.Leftovers, error) {
-	left := adminapi.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
+func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (adminrpc.Leftovers, error) {
+	left := adminrpc.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
 	for _, spare := range a.replicas.Aside().Spares() {
 		left.Unchecked++
 		left.Steps += spare.Steps
@@ -21,7 +21,7 @@ func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (ad
 	return left, err
 }
 
-func (a *storageAPI) listMovedOff(_ context.Context, c access, broker int32) (moved adminapi.MovedOff, _ error) {
+func (a *storageAPI) listMovedOff(_ context.Context, c access, broker int32) (moved adminrpc.MovedOff, _ error) {
 	moved.Partitions, moved.Complete = c.img.MovedOff(broker)
 	for topic := range moved.Partitions {
 		if c.hides(topic) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/coordinator/group"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 func (a *storageAPI) mirrorCalls() []storageCall {
@@ -30,7 +30,7 @@ func (a *storageAPI) mirrorCalls() []storageCall {
 }
 
 // mirrorCommand is for administrators only, because a mirror reads the source with the brokers' login.
-func mirrorCommand[Req, Resp any](a *storageAPI, call adminapi.Call[Req, Resp], f func(context.Context, Req) (Resp, error)) storageCall {
+func mirrorCommand[Req, Resp any](a *storageAPI, call adminrpc.Call[Req, Resp], f func(context.Context, Req) (Resp, error)) storageCall {
 	return onStorage(call, func(ctx context.Context, c access, req Req) (resp Resp, err error) {
 		if err := c.require(acl.Alter, acl.TheCluster); err != nil {
 			return resp, err

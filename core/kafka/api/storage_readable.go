@@ -7,14 +7,14 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
-// readableBudget bounds how long a broker reads its logs for one adminapi.DescribeReadable.
+// readableBudget bounds how long a broker reads its logs for one adminrpc.DescribeReadable.
 const readableBudget = 2 * time.Second
 
-func (a *storageAPI) describeReadable(ctx context.Context, c access, readers []adminapi.Reader) ([]lag.Log, error) {
+func (a *storageAPI) describeReadable(ctx context.Context, c access, readers []adminrpc.Reader) ([]lag.Log, error) {
 	ctx, cancel := context.WithTimeout(ctx, readableBudget)
 	defer cancel()
 	img, logs := a.images.Current(), make([]lag.Log, len(readers))
@@ -27,7 +27,7 @@ func (a *storageAPI) describeReadable(ctx context.Context, c access, readers []a
 	return logs, nil
 }
 
-func (a *storageAPI) readableBy(ctx context.Context, img *metadata.Image, r adminapi.Reader) lag.Log {
+func (a *storageAPI) readableBy(ctx context.Context, img *metadata.Image, r adminrpc.Reader) lag.Log {
 	unknown := lag.Log{End: lag.None}
 	t, exists := img.Topic(r.Topic)
 	getsAborted := r.Share && !img.GroupConfig(r.Group, metadata.BrokerConfig{}).ReadsCommitted()

@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/storage/diskquota"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // namedTopics is how many of its largest topics a broker names.
 const namedTopics = 3
 
-func (a *storageAPI) spaceOf(c access) adminapi.Space {
+func (a *storageAPI) spaceOf(c access) adminrpc.Space {
 	r := a.replicas.Space()
-	s := adminapi.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= diskquota.Full, Resume: r.Resume}
+	s := adminrpc.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= diskquota.Full, Resume: r.Resume}
 	if r.Limited {
 		s.Limit = r.Policy.Limit
 	}
@@ -27,10 +27,10 @@ func (a *storageAPI) spaceOf(c access) adminapi.Space {
 	}
 	for id, bytes := range sizes {
 		if t, ok := c.img.TopicByID(id); ok && bytes > 0 && !c.hides(t.Name) {
-			s.Largest = append(s.Largest, adminapi.TopicSize{Topic: t.Name, Bytes: bytes})
+			s.Largest = append(s.Largest, adminrpc.TopicSize{Topic: t.Name, Bytes: bytes})
 		}
 	}
-	slices.SortFunc(s.Largest, func(a, b adminapi.TopicSize) int {
+	slices.SortFunc(s.Largest, func(a, b adminrpc.TopicSize) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic))
 	})
 	s.Largest = s.Largest[:min(len(s.Largest), namedTopics)]

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
-	"github.com/quorate/quorate/consensus/sdk/tlsalert"
+	"github.com/quorate/quorate/consensus/sdk/tlslinger"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/protocol"
 )
@@ -148,7 +148,7 @@ func (c *conn) serveRequests(ctx context.Context) {
 		defer cancel()
 		c.writeAnswers(waits) // returns after the reader has finished
 		if c.login != nil && c.login.failure != nil && !c.login.bare {
-			tlsalert.Linger(c.socket) // kafka-python discards a response that arrives together with the close
+			tlslinger.Linger(c.socket) // kafka-python discards a response that arrives together with the close
 		}
 	})
 
@@ -216,7 +216,7 @@ func (c *conn) handshake(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	secure := tls.Server(c.socket, cfg)
-	if err := tlsalert.Handshake(ctx, secure); err != nil {
+	if err := tlslinger.Handshake(ctx, secure); err != nil {
 		return err
 	}
 	c.socket = secure

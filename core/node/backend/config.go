@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
@@ -29,7 +29,7 @@ type Config struct {
 
 	mu      sync.Mutex
 	chosen  chosen
-	wish    metalog.Wish
+	wish    backendswitch.Wish
 	changed chan struct{}
 	// reloaded is closed and replaced at each reading of the config file.
 	reloaded chan struct{}
@@ -52,7 +52,7 @@ func NewConfig(cfg configs.Config) *Config {
 		started: cfg,
 		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}), readings: configs.NewReadings(cfg),
 		chosen: chosen{cfg: cfg, serial: serial}, reloaded: make(chan struct{}),
-		wish: metalog.Wish{Backend: cfg.Consensus.Backend, Problem: metalog.NotChecked, Serial: serial},
+		wish: backendswitch.Wish{Backend: cfg.Consensus.Backend, Problem: backendswitch.NotChecked, Serial: serial},
 	}
 }
 
@@ -89,7 +89,7 @@ func (c *Config) admit(fresh configs.Config) error {
 func (c *Config) Refusal() string { return c.refusals.String() }
 
 // Wish returns the backend that the node wants for the metadata log, and a channel that is closed when that changes.
-func (c *Config) Wish() (metalog.Wish, <-chan struct{}) {
+func (c *Config) Wish() (backendswitch.Wish, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.wish, c.changed
@@ -121,7 +121,7 @@ func (c *Config) take(fresh configs.Config) (needRestart []string) {
 	close(c.reloaded)
 	c.reloaded = make(chan struct{})
 	if configs.SectionOf(c.wish.Backend) != from.Backend { // withdraw the old wish without waiting for the check
-		c.set(metalog.Wish{Backend: from.Backend, Problem: metalog.NotChecked, Serial: c.chosen.serial})
+		c.set(backendswitch.Wish{Backend: from.Backend, Problem: backendswitch.NotChecked, Serial: c.chosen.serial})
 	}
 	return configs.Changed(c.chosen.cfg, fresh)
 }
@@ -137,7 +137,7 @@ func ask(check chan<- struct{}) {
 }
 
 // publish makes a checked wish known, unless the file has been read again since. It reports whether the wish changed.
-func (c *Config) publish(w metalog.Wish) bool {
+func (c *Config) publish(w backendswitch.Wish) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w.Serial != c.chosen.serial || reflect.DeepEqual(w, c.wish) {
@@ -147,7 +147,7 @@ func (c *Config) publish(w metalog.Wish) bool {
 	return true
 }
 
-func (c *Config) set(w metalog.Wish) {
+func (c *Config) set(w backendswitch.Wish) {
 	c.wish = w
 	close(c.changed)
 	c.changed = make(chan struct{})

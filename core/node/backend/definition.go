@@ -11,10 +11,10 @@ import (
 	"slices"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // definition is how a backend is run, for one generation or for topics. The data directory remembers it, because the operator
@@ -100,7 +100,7 @@ func readDefinitions(path string) (definitions, error) {
 }
 
 // find returns the definition of a generation. A recovery or restore turns any generation into number 0.
-func (all definitions) find(g metalog.Generation) (definition, bool) {
+func (all definitions) find(g backendswitch.Generation) (definition, bool) {
 	i := slices.IndexFunc(all, func(d definition) bool { return d.Backend == g.Backend && d.Generation == g.Number })
 	if i < 0 && g.Number == 0 {
 		i = slices.IndexFunc(all, func(d definition) bool { return d.Backend == g.Backend })
@@ -112,7 +112,7 @@ func (all definitions) find(g metalog.Generation) (definition, bool) {
 }
 
 // write keeps the definitions of the generations in use.
-func (all definitions) write(dataDir string, inUse []metalog.Generation) error {
+func (all definitions) write(dataDir string, inUse []backendswitch.Generation) error {
 	var kept definitions
 	for _, g := range inUse {
 		if d, ok := all.find(g); ok {
@@ -144,14 +144,14 @@ func (all definitions) writeTo(path string) error {
 }
 
 // fromFile returns the configuration's definition of a backend, with the port of consensus/peer.
-func fromFile(cfg configs.Config, g metalog.Generation) (definition, error) {
+func fromFile(cfg configs.Config, g backendswitch.Generation) (definition, error) {
 	b, ok := cfg.Definition(g.Backend)
 	d := definition{
 		Generation: g.Number, Backend: g.Backend, External: executable(b.External), Options: b.Options,
 		Listen: b.Peer.Listen, Advertise: b.Peer.Advertise, TLS: tlsFiles(b.Peer.TLS),
 	}
 	if !ok {
-		return d, startup.Misconfigured(fmt.Errorf("the metadata log needs the backend %s, which the configuration does not define: set %s", g.Backend, configs.ExternalKey(g.Backend)))
+		return d, startupcheck.Misconfigured(fmt.Errorf("the metadata log needs the backend %s, which the configuration does not define: set %s", g.Backend, configs.ExternalKey(g.Backend)))
 	}
 	return d, nil
 }

@@ -13,7 +13,7 @@
 //
 // # Its two users
 //
-// [Metadata] runs the backends of the metadata log, in the files metadata*.go. Package metalog switches between them: it asks
+// [Metadata] runs the backends of the metadata log, in the files metadata*.go. Package backendswitch switches between them: it asks
 // which backend the file chooses, and has the next one launched.
 //
 // [Topics] runs a further process for each backend that replicates topics, in the files topics*.go. Package loglet asks

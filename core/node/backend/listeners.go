@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // Listener is where a backend's process listens for its peers.
@@ -84,13 +84,13 @@ func (r resolver) successors() (all []definition) {
 	sections := slices.Sorted(maps.Values(r.cfg.TopicBackends()))
 	plugins := slices.DeleteFunc(slices.Clone(sections), configs.IsBuiltIn)
 	for _, name := range sections {
-		if slices.ContainsFunc(r.logs.All(), func(g metalog.Generation) bool { return configs.SectionOf(g.Backend) == name }) {
+		if slices.ContainsFunc(r.logs.All(), func(g backendswitch.Generation) bool { return configs.SectionOf(g.Backend) == name }) {
 			if configs.IsBuiltIn(name) {
 				continue
 			}
 			name = configs.ForPlugin(name, "next") // another plugin may take over the section
 		}
-		d, err := r.merged(metalog.Generation{Number: r.logs.Highest + 1, Backend: name})
+		d, err := r.merged(backendswitch.Generation{Number: r.logs.Highest + 1, Backend: name})
 		if err != nil {
 			continue // the configuration does not define it
 		}
@@ -106,7 +106,7 @@ func (r resolver) successors() (all []definition) {
 func (l *Listeners) addTopics(cfg configs.Config) error {
 	all, _, err := survey{cfg: cfg}.candidates()
 	if err != nil {
-		return startup.Misconfigured(err)
+		return startupcheck.Misconfigured(err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		c := all[name]
@@ -121,7 +121,7 @@ func (l *Listeners) addTopics(cfg configs.Config) error {
 }
 
 // CurrentSockets returns the address of the backend that a node starts with, if it has one.
-func CurrentSockets(cfg configs.Config) ([]startup.Socket, error) {
+func CurrentSockets(cfg configs.Config) ([]startupcheck.Socket, error) {
 	r, err := resolverAtStart(cfg)
 	if err != nil || r.logs.Current.Backend == configs.Solo {
 		return nil, err
@@ -131,21 +131,21 @@ func CurrentSockets(cfg configs.Config) ([]startup.Socket, error) {
 		return nil, err
 	}
 	peer, err := peerOf(cfg, d)
-	return []startup.Socket{peerSocket(d, peer.Listen)}, err
+	return []startupcheck.Socket{peerSocket(d, peer.Listen)}, err
 }
 
 // pluginExitTimeout is how long to wait for the backend's port. The plugin of a broker that was just
 // killed may still hold it.
 const pluginExitTimeout = 3 * time.Second
 
-func peerSocket(d definition, listen string) startup.Socket {
-	s := startup.Socket{Key: "consensus/peer/listen", Bind: listen, Patience: pluginExitTimeout}
+func peerSocket(d definition, listen string) startupcheck.Socket {
+	s := startupcheck.Socket{Key: "consensus/peer/listen", Bind: listen, Patience: pluginExitTimeout}
 	if d.PortOffset != 0 {
 		s.Key = configs.SectionKey(d.Backend) + "/peer/listen"
 	}
 	return s
 }
 
-func topicsSocket(d definition, listen string) startup.Socket {
-	return startup.Socket{Key: configs.TopicsKey(d.Backend) + "/listen", Bind: listen, Patience: pluginExitTimeout}
+func topicsSocket(d definition, listen string) startupcheck.Socket {
+	return startupcheck.Socket{Key: configs.TopicsKey(d.Backend) + "/listen", Bind: listen, Patience: pluginExitTimeout}
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
-// Metadata launches the backends of a node's metadata log, and keeps their directories. It implements metalog.Node.
+// Metadata launches the backends of a node's metadata log, and keeps their directories. It implements backendswitch.Node.
 type Metadata struct {
 	Launcher
-	// Moving is [bootstrap.Keeper.Moving], or nil. Set it before the first launch.
+	// Moving is [nodeidentity.Keeper.Moving], or nil. Set it before the first launch.
 	Moving func(generation uint64) (all, absent []consensus.Member)
 
 	processes processes
@@ -34,12 +34,12 @@ type Metadata struct {
 // NewMetadata returns a Metadata that has launched nothing yet.
 func NewMetadata(l Launcher) *Metadata { return &Metadata{Launcher: l} }
 
-// Launch implements metalog.Node.
-func (md *Metadata) Launch(ctx context.Context, g metalog.Generation, mode consensus.OpenMode) (metalog.Backend, error) {
+// Launch implements backendswitch.Node.
+func (md *Metadata) Launch(ctx context.Context, g backendswitch.Generation, mode consensus.OpenMode) (backendswitch.Backend, error) {
 	return md.launchGeneration(ctx, g, mode, md.start)
 }
 
-func (md *Metadata) launchGeneration(ctx context.Context, g metalog.Generation, mode consensus.OpenMode, start starter) (_ metalog.Backend, err error) {
+func (md *Metadata) launchGeneration(ctx context.Context, g backendswitch.Generation, mode consensus.OpenMode, start starter) (_ backendswitch.Backend, err error) {
 	cfg := md.Config.Current()
 	p := &member{Generation: g}
 	configured, _ := cfg.Definition(g.Backend)
@@ -63,7 +63,7 @@ func (md *Metadata) launchGeneration(ctx context.Context, g metalog.Generation, 
 		}
 	}
 	if err := makeLogDir(spec.Start.DataDir); err != nil {
-		return nil, startup.Misconfigured(fmt.Errorf("data directory %s: %w", md.Dir.Path, err))
+		return nil, startupcheck.Misconfigured(fmt.Errorf("data directory %s: %w", md.Dir.Path, err))
 	}
 	moved := md.relocationOf(g, mode, p.advertise)
 	spec.Groups[0].Members = moved.atOpen(spec.Groups[0].Members)
@@ -94,7 +94,7 @@ func (md *Metadata) launchGeneration(ctx context.Context, g metalog.Generation, 
 }
 
 // prepare returns how to run a generation's backend, with certificates that it has just read.
-func (md *Metadata) prepare(ctx context.Context, cfg configs.Config, g metalog.Generation, mode consensus.OpenMode) (definition, host.Spec, error) {
+func (md *Metadata) prepare(ctx context.Context, cfg configs.Config, g backendswitch.Generation, mode consensus.OpenMode) (definition, host.Spec, error) {
 	r, err := md.resolver(cfg)
 	if err != nil {
 		return definition{}, host.Spec{}, err
@@ -138,7 +138,7 @@ func makeLogDir(dir string) error {
 // accept checks that a backend is the one that was meant, and remembers its definition.
 func (md *Metadata) accept(d definition, plugin consensus.Description, mode consensus.OpenMode) error {
 	if section := configs.SectionOf(d.Backend); section != d.Backend && configs.ForPlugin(section, plugin.Backend) != d.Backend {
-		return startup.Misconfigured(fmt.Errorf("the metadata log needs the backend %s, but %s is the plugin %q: correct %s", d.Backend, d.External.Path, plugin.Backend, configs.ExternalKey(d.Backend)))
+		return startupcheck.Misconfigured(fmt.Errorf("the metadata log needs the backend %s, but %s is the plugin %q: correct %s", d.Backend, d.External.Path, plugin.Backend, configs.ExternalKey(d.Backend)))
 	}
 	d.Plugin, d.OnStore = plugin.Backend, new(plugin.OnStore())
 	err := md.remember(d)
@@ -150,7 +150,7 @@ func (md *Metadata) accept(d definition, plugin consensus.Description, mode cons
 }
 
 // redefine returns how to restart a generation's plugin. runDir is that of its process, and is free while that is down.
-func (md *Metadata) redefine(ctx context.Context, cfg configs.Config, g metalog.Generation, runDir string) (definition, error) {
+func (md *Metadata) redefine(ctx context.Context, cfg configs.Config, g backendswitch.Generation, runDir string) (definition, error) {
 	r, err := md.resolver(cfg)
 	if err != nil {
 		return definition{}, err
@@ -188,7 +188,7 @@ func (md *Metadata) remember(fresh ...definition) error {
 func (md *Metadata) resolver(cfg configs.Config) (resolver, error) {
 	logs, err := datadir.GenerationsOf(md.Dir.Path)
 	if err != nil {
-		return resolver{}, startup.Misconfigured(err)
+		return resolver{}, startupcheck.Misconfigured(err)
 	}
 	return newResolver(cfg, logs)
 }
@@ -208,8 +208,8 @@ func (md *Metadata) outdated(name string) bool {
 	return !reflect.DeepEqual(started, now)
 }
 
-// Save implements metalog.Node.
-func (md *Metadata) Save(s metalog.State) error {
+// Save implements backendswitch.Node.
+func (md *Metadata) Save(s backendswitch.State) error {
 	if err := md.Dir.SetGenerations(s); err != nil {
 		return err
 	}

@@ -8,15 +8,15 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // First is what sets the launch of a node's first backend apart from later ones.
 type First struct {
 	// Applied is how far the node has applied the log. A store that has less has gone back.
-	Applied bootstrap.Applied
+	Applied nodeidentity.Applied
 	// Progress is told what the start is waiting for.
 	Progress func(string)
 	// InProcess, if set, runs in this process and without supervision, if it is the backend of the log.
@@ -25,7 +25,7 @@ type First struct {
 
 // LaunchFirst is like Launch for the backend that the node begins with. It waits for the backend's store, and its errors say
 // how to leave a backend that has failed.
-func (md *Metadata) LaunchFirst(ctx context.Context, g metalog.Generation, mode consensus.OpenMode, f First) (metalog.Backend, error) {
+func (md *Metadata) LaunchFirst(ctx context.Context, g backendswitch.Generation, mode consensus.OpenMode, f First) (backendswitch.Backend, error) {
 	onStore, err := md.isOnStore(ctx, g)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (f First) reportingProgress(spec host.Spec) host.Spec {
 
 // isOnStore reports whether a store keeps a generation that this node has opened before. It asks the plugin only if an
 // earlier release wrote the data directory. A plugin that does not answer counts as none, and its launch says why.
-func (md *Metadata) isOnStore(ctx context.Context, g metalog.Generation) (bool, error) {
+func (md *Metadata) isOnStore(ctx context.Context, g backendswitch.Generation) (bool, error) {
 	r, err := md.resolver(md.Config.Current())
 	if err != nil {
 		return false, err
@@ -86,7 +86,7 @@ func (md *Metadata) isOnStore(ctx context.Context, g metalog.Generation) (bool, 
 }
 
 // probeStore calls ProbeStore for a generation.
-func (md *Metadata) probeStore(ctx context.Context, g metalog.Generation, f First) error {
+func (md *Metadata) probeStore(ctx context.Context, g backendswitch.Generation, f First) error {
 	_, spec, err := md.prepare(ctx, md.Config.Current(), g, consensus.OpenRecover)
 	if err != nil {
 		return err

@@ -8,13 +8,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // CanJoin returns why this node, which has no log yet, cannot run a replica of g.
-func (md *Metadata) CanJoin(ctx context.Context, g metalog.Generation) error {
+func (md *Metadata) CanJoin(ctx context.Context, g backendswitch.Generation) error {
 	r, err := md.resolver(md.Config.Current())
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (md *Metadata) CanJoin(ctx context.Context, g metalog.Generation) error {
 	if err != nil {
 		return err
 	}
-	replica, err := datadir.ReplicaOf(md.Dir.Path, startup.Identity(r.cfg))
+	replica, err := datadir.ReplicaOf(md.Dir.Path, startupcheck.Identity(r.cfg))
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func fitsReplica(identity *consensus.PeerTLS, cluster string, replica uint64) er
 }
 
 // AddressFor returns where a new replica of g would be reached. CanJoin reports the errors.
-func (md *Metadata) AddressFor(g metalog.Generation) string {
+func (md *Metadata) AddressFor(g backendswitch.Generation) string {
 	r, err := md.resolver(md.Config.Current())
 	if err != nil {
 		return ""

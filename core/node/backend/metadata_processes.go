@@ -10,13 +10,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // member is the backend of one generation, from before its launch until it has stopped.
 type member struct {
-	metalog.Generation
+	backendswitch.Generation
 	listen, advertise string // empty: it has no peers
 	// configured is the backend's section that the process was started with.
 	configured atomic.Pointer[configs.Backend]
@@ -73,7 +73,7 @@ func (ps *processes) listeningAt(address string) (*member, bool) {
 
 // metadataProcess is a backend that has been launched for the metadata log.
 type metadataProcess struct {
-	metalog.Backend // process, without the methods that only topics use
+	backendswitch.Backend // process, without the methods that only topics use
 
 	process   *process
 	addresses []string
@@ -81,13 +81,13 @@ type metadataProcess struct {
 	stopped   func()
 }
 
-// Addresses implements discovery.Backend.
+// Addresses implements rediscovery.Backend.
 func (m metadataProcess) Addresses() []string { return m.addresses }
 
-// LacksAddress implements discovery.Relocated.
+// LacksAddress implements rediscovery.Relocated.
 func (m metadataProcess) LacksAddress() bool { return m.moved.outdated() }
 
-// Redirect implements discovery.Backend.
+// Redirect implements rediscovery.Backend.
 func (m metadataProcess) Redirect(ctx context.Context, g consensus.GroupID, members []consensus.Member) error {
 	if h, ok := m.process.plugin.(*host.Host); ok {
 		return h.Redirect(ctx, g, m.moved.atRedirect(members))
@@ -95,15 +95,15 @@ func (m metadataProcess) Redirect(ctx context.Context, g consensus.GroupID, memb
 	return consensus.ErrUnsupported
 }
 
-// Restart implements metalog.Restarter.
+// Restart implements backendswitch.Restarter.
 func (m metadataProcess) Restart(why error) { m.process.Restart(why) }
 
-// RetireGroup implements metalog.Retirer.
+// RetireGroup implements backendswitch.Retirer.
 func (m metadataProcess) RetireGroup(ctx context.Context, g consensus.GroupID) error {
 	return m.process.RetireGroup(ctx, g)
 }
 
-// Run implements metalog.Backend.
+// Run implements backendswitch.Backend.
 func (m metadataProcess) Run(ctx context.Context) error {
 	defer m.stopped()
 	return m.process.Run(ctx)

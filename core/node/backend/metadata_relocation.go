@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // relocation keeps the backend of a moved node from dialling members where its log lists them. If the data directory is a
@@ -22,7 +22,7 @@ type relocation struct {
 }
 
 // relocationOf returns the relocation of a generation whose replica here now advertises an address.
-func (md *Metadata) relocationOf(g metalog.Generation, mode consensus.OpenMode, advertise string) relocation {
+func (md *Metadata) relocationOf(g backendswitch.Generation, mode consensus.OpenMode, advertise string) relocation {
 	stayed := g.Number > 0 && slices.ContainsFunc(g.Members, func(m consensus.Member) bool { return m.Address == advertise })
 	if mode != consensus.OpenRecover || stayed || md.Moving == nil {
 		return relocation{}
@@ -31,7 +31,7 @@ func (md *Metadata) relocationOf(g metalog.Generation, mode consensus.OpenMode, 
 	return relocation{members: members, configured: md.Config.Current().Consensus.Peers, exact: g.Number == 0, nowhere: new(atomic.Int64)}
 }
 
-// ReplicaAddresses returns bootstrap.Config.ReplicaAddresses. The launch of a generation reports the errors.
+// ReplicaAddresses returns nodeidentity.Config.ReplicaAddresses. The launch of a generation reports the errors.
 func (md *Metadata) ReplicaAddresses() map[uint64]string {
 	r, err := md.resolver(md.Config.Current())
 	if err != nil {

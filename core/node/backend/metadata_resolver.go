@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // resolver combines a configuration with what its data directory remembers, to tell how the metadata log's backends are run.
@@ -26,20 +26,20 @@ func (r resolver) prober() prober { return prober{cfg: r.cfg, runDir: r.runDir} 
 
 func newResolver(cfg configs.Config, logs datadir.Generations) (resolver, error) {
 	remembered, err := readDefinitions(datadir.DefinitionsOf(cfg.Node.DataDir))
-	return resolver{cfg: cfg, logs: logs, remembered: remembered}, startup.Misconfigured(err)
+	return resolver{cfg: cfg, logs: logs, remembered: remembered}, startupcheck.Misconfigured(err)
 }
 
 // resolverAtStart returns the resolver of a node that is not running.
 func resolverAtStart(cfg configs.Config) (resolver, error) {
-	logs, err := datadir.GenerationsAtStart(cfg.Node.DataDir, startup.Identity(cfg))
+	logs, err := datadir.GenerationsAtStart(cfg.Node.DataDir, startupcheck.Identity(cfg))
 	if err != nil {
-		return resolver{}, startup.Misconfigured(err)
+		return resolver{}, startupcheck.Misconfigured(err)
 	}
 	return newResolver(cfg, logs)
 }
 
 // merged returns the configuration's definition of a generation's backend, completed with the remembered one.
-func (r resolver) merged(g metalog.Generation) (definition, error) {
+func (r resolver) merged(g backendswitch.Generation) (definition, error) {
 	d, err := fromFile(r.cfg, g)
 	d.PortOffset = r.portOffset(g)
 	known, ok := r.remembered.find(g)
@@ -50,7 +50,7 @@ func (r resolver) merged(g metalog.Generation) (definition, error) {
 }
 
 // portOffset returns the distance between the port of a generation's backend and that of consensus/peer.
-func (r resolver) portOffset(g metalog.Generation) int {
+func (r resolver) portOffset(g backendswitch.Generation) int {
 	if g.Backend == r.logs.First {
 		return 0
 	}
@@ -65,7 +65,7 @@ func (r resolver) portOffset(g metalog.Generation) int {
 }
 
 // define is like merged, but asks a plugin if the configuration may be meant for another.
-func (r resolver) define(ctx context.Context, g metalog.Generation) (definition, error) {
+func (r resolver) define(ctx context.Context, g backendswitch.Generation) (definition, error) {
 	d, err := r.merged(g)
 	if err != nil || configs.IsBuiltIn(g.Backend) {
 		return d, err
@@ -88,7 +88,7 @@ func (r resolver) define(ctx context.Context, g metalog.Generation) (definition,
 	case err != nil:
 		return d, err
 	}
-	return d, startup.Misconfigured(replacedInPlace(known, plugin))
+	return d, startupcheck.Misconfigured(replacedInPlace(known, plugin))
 }
 
 func replacedInPlace(known definition, found consensus.Description) error {

@@ -4,19 +4,19 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 func TestPortOffset(t *testing.T) {
-	current := func(number uint64, backend string) metalog.Generation {
-		return metalog.Generation{Number: number, Backend: backend}
+	current := func(number uint64, backend string) backendswitch.Generation {
+		return backendswitch.Generation{Number: number, Backend: backend}
 	}
 	tests := []struct {
 		name       string
-		current    metalog.Generation
+		current    backendswitch.Generation
 		remembered definitions
-		of         metalog.Generation
+		of         backendswitch.Generation
 		want       int
 	}{
 		{"the first backend, again", current(1, "hashicorp-raft"), nil, current(2, "etcd-raft"), 0},
@@ -37,7 +37,7 @@ func TestPortOffset(t *testing.T) {
 
 // The file wins, but what it omits of a backend that it no longer chooses is remembered.
 func TestMerged(t *testing.T) {
-	g := metalog.Generation{Number: 1, Backend: "hashicorp-raft"}
+	g := backendswitch.Generation{Number: 1, Backend: "hashicorp-raft"}
 	r := resolver{cfg: configs.Dev(), remembered: definitions{{
 		Generation: 1, Backend: g.Backend, Listen: "127.0.0.1:8000", Options: map[string]any{"log_store": "raft-wal", "max_append_entries": 1},
 	}}}

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -16,13 +16,13 @@ import (
 // install it or free its port without touching the config file.
 const recheckInterval = 5 * time.Second
 
-// Wish implements metalog.Node.
-func (md *Metadata) Wish() (metalog.Wish, <-chan struct{}) { return md.Config.Wish() }
+// Wish implements backendswitch.Node.
+func (md *Metadata) Wish() (backendswitch.Wish, <-chan struct{}) { return md.Config.Wish() }
 
 // PresumeWish publishes a wish for the running backend if the config file names its section. It stands until the first check.
 func (md *Metadata) PresumeWish(running string) {
 	if c := md.Config.get(); configs.SectionOf(running) == c.cfg.Consensus.Backend {
-		md.Config.publish(metalog.Wish{Backend: running, Serial: c.serial})
+		md.Config.publish(backendswitch.Wish{Backend: running, Serial: c.serial})
 	}
 }
 
@@ -31,7 +31,7 @@ func (md *Metadata) CheckWishes(ctx context.Context) error {
 	for {
 		var retry <-chan time.Time
 		if c := md.Config.get(); !md.processes.any() { // an observer's wish counts only once it is a member
-			md.Config.publish(metalog.Wish{Backend: c.cfg.Consensus.Backend, Problem: metalog.NotChecked, Serial: c.serial})
+			md.Config.publish(backendswitch.Wish{Backend: c.cfg.Consensus.Backend, Problem: backendswitch.NotChecked, Serial: c.serial})
 		} else if w, current := md.checkWish(ctx, c); ctx.Err() == nil {
 			if md.Config.publish(w) {
 				md.logWish(w, current)
@@ -49,7 +49,7 @@ func (md *Metadata) CheckWishes(ctx context.Context) error {
 	}
 }
 
-func (md *Metadata) logWish(w metalog.Wish, current string) {
+func (md *Metadata) logWish(w backendswitch.Wish, current string) {
 	switch cfg := md.Config.Current(); {
 	case w.Problem == "" && !cfg.NamesBackend() && current != cfg.Consensus.Backend:
 		md.Log.Warn("consensus/backend is not set, so the node keeps the backend of its data: set it to switch", "running", current)
@@ -63,8 +63,8 @@ func (md *Metadata) logWish(w metalog.Wish, current string) {
 }
 
 // checkWish returns the wish, and the backend that the node runs.
-func (md *Metadata) checkWish(ctx context.Context, c chosen) (w metalog.Wish, current string) {
-	w = metalog.Wish{Backend: c.cfg.Consensus.Backend, Serial: c.serial}
+func (md *Metadata) checkWish(ctx context.Context, c chosen) (w backendswitch.Wish, current string) {
+	w = backendswitch.Wish{Backend: c.cfg.Consensus.Backend, Serial: c.serial}
 	r, err := md.resolver(c.cfg)
 	if err == nil {
 		r.runDir = filepath.Join(c.cfg.Node.DataDir, "run", "check")
@@ -114,8 +114,8 @@ func (r resolver) wished(ctx context.Context) (string, error) {
 }
 
 // checkBackend completes a wish for another backend than the running one, or returns why the node cannot run it.
-func (md *Metadata) checkBackend(ctx context.Context, r resolver, w *metalog.Wish) error {
-	d, err := r.merged(metalog.Generation{Number: math.MaxUint64, Backend: w.Backend}) // a number that nothing is remembered for
+func (md *Metadata) checkBackend(ctx context.Context, r resolver, w *backendswitch.Wish) error {
+	d, err := r.merged(backendswitch.Generation{Number: math.MaxUint64, Backend: w.Backend}) // a number that nothing is remembered for
 	if err != nil {
 		return err
 	}

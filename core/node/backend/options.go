@@ -8,13 +8,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // OptionsOf returns the options that a new node would give a backend of cfg. It may start a plugin to query it.
 func OptionsOf(ctx context.Context, cfg configs.Config, backend string) (map[string]any, error) {
-	d, err := resolver{cfg: cfg}.define(ctx, metalog.Generation{Backend: backend})
+	d, err := resolver{cfg: cfg}.define(ctx, backendswitch.Generation{Backend: backend})
 	return d.Options, err
 }
 
@@ -44,7 +44,7 @@ func (a *answer) blamesFile() bool {
 // DiagnoseOptions has the chosen backend check its options, in a temporary process that leaves nothing behind. The
 // paths of the diagnostics are relative to the options.
 func DiagnoseOptions(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
-	d, err := fromFile(cfg, metalog.Generation{Backend: cfg.Consensus.Backend})
+	d, err := fromFile(cfg, backendswitch.Generation{Backend: cfg.Consensus.Backend})
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func DiagnoseOptions(ctx context.Context, cfg configs.Config) ([]consensus.Diagn
 // ChoosesStore reports whether cfg chooses a plugin that keeps its log in an external store. A plugin that cannot be asked
 // counts as none, and its launch says why.
 func ChoosesStore(ctx context.Context, cfg configs.Config) bool {
-	d, err := fromFile(cfg, metalog.Generation{Backend: cfg.Consensus.Backend})
+	d, err := fromFile(cfg, backendswitch.Generation{Backend: cfg.Consensus.Backend})
 	if err != nil || configs.IsBuiltIn(d.Backend) {
 		return false
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -115,13 +115,13 @@ func (p *process) Run(ctx context.Context) error {
 
 // Restart kills the backend's process, which is then started again. A backend that runs in this process is left as it is.
 func (p *process) Restart(why error) {
-	if b, ok := p.plugin.(metalog.Restarter); ok {
+	if b, ok := p.plugin.(backendswitch.Restarter); ok {
 		b.Restart(why)
 	}
 }
 
 // Stop stops a backend that has been launched but not run.
-func Stop(ctx context.Context, backend metalog.Backend) error {
+func Stop(ctx context.Context, backend backendswitch.Backend) error {
 	ended, stop := context.WithCancel(ctx)
 	stop()
 	return backend.Run(ended)

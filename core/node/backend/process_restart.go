@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -158,7 +158,7 @@ func (r *restarts) tryStore(ctx context.Context, cfg configs.Config, d definitio
 
 // configured returns the backend's definition under cfg. If cfg has none, that is the running one.
 func (r *restarts) configured(cfg configs.Config) definition {
-	d, err := fromFile(cfg, metalog.Generation{Backend: r.running.Backend})
+	d, err := fromFile(cfg, backendswitch.Generation{Backend: r.running.Backend})
 	if err != nil {
 		return r.running
 	}

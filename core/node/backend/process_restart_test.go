@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/test/must"
 )
@@ -21,7 +21,7 @@ func TestRestartsFallBackUntilTheNextReload(t *testing.T) {
 		return cfg
 	}
 	define := func(_ context.Context, cfg configs.Config, _ definition) (definition, error) {
-		return fromFile(cfg, metalog.Generation{Backend: cfg.Consensus.Backend})
+		return fromFile(cfg, backendswitch.Generation{Backend: cfg.Consensus.Backend})
 	}
 	config := NewConfig(withStore("seglog"))
 	d, err := define(t.Context(), config.Current(), definition{})

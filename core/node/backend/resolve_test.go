@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // A node has data of the plugin "multi", which it ran from the file "old" with the depth 2. The table says what each user
@@ -75,7 +75,7 @@ func TestWhichBuildRuns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
-			g := metalog.Generation{Backend: "mine"}
+			g := backendswitch.Generation{Backend: "mine"}
 			known := s.storeData(g, section(s.Plugin("old", "multi"), 2))
 			s.WriteConfig(tt.change(s))
 			cfg, err := s.Load()
@@ -123,14 +123,14 @@ func TestWhichBuildRuns(t *testing.T) {
 }
 
 // storeData makes a data directory in which the backend of a config file has topics, and returns its definition.
-func (s *site) storeData(g metalog.Generation, file string) definition {
+func (s *site) storeData(g backendswitch.Generation, file string) definition {
 	s.WriteConfig(file)
 	cfg, err := s.Load()
 	s.Must(err)
 	known, err := fromFile(cfg, g)
 	s.Must(err)
 	known.Plugin = "multi"
-	dir, err := datadir.Open(s.Data(), startup.Identity(cfg))
+	dir, err := datadir.Open(s.Data(), startupcheck.Identity(cfg))
 	s.Must(err)
 	s.Must(dir.Close())
 	topics, err := datadir.TopicsDirOf(s.Data(), g.Backend)

@@ -14,11 +14,11 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
 // snapshotBytes is the total size of entries that triggers a snapshot, regardless of their
@@ -29,7 +29,7 @@ const snapshotBytes = 16 << 20
 // consensus/peer. The replica id comes from the data directory, and defaults to the node's id. HostSpec
 // creates no directory.
 func HostSpec(cfg configs.Config) (host.Spec, error) {
-	d, err := fromFile(cfg, metalog.Generation{Backend: cfg.Consensus.Backend})
+	d, err := fromFile(cfg, backendswitch.Generation{Backend: cfg.Consensus.Backend})
 	if err != nil {
 		return host.Spec{}, err
 	}
@@ -39,7 +39,7 @@ func HostSpec(cfg configs.Config) (host.Spec, error) {
 // ConfiguredSpec is like HostSpec, but leaves out the options that a built-in backend has left in the file, as a start
 // would. It may start a plugin to query it.
 func ConfiguredSpec(ctx context.Context, cfg configs.Config) (host.Spec, error) {
-	g := metalog.Generation{Backend: cfg.Consensus.Backend}
+	g := backendswitch.Generation{Backend: cfg.Consensus.Backend}
 	d, err := resolver{cfg: cfg, logs: datadir.Generations{First: g.Backend}}.define(ctx, g)
 	if err != nil {
 		return host.Spec{}, err
@@ -60,7 +60,7 @@ func processSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	}
 	var err error
 	if spec.Start.Options, err = json.Marshal(d.Options); err != nil {
-		return spec, startup.Misconfigured(fmt.Errorf("%s: %w", cfg.OptionKey(d.Backend, ""), err))
+		return spec, startupcheck.Misconfigured(fmt.Errorf("%s: %w", cfg.OptionKey(d.Backend, ""), err))
 	}
 	return spec, nil
 }
@@ -68,7 +68,7 @@ func processSpec(cfg configs.Config, d definition) (host.Spec, error) {
 func hostSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	incarnation, err := datadir.IncarnationOf(cfg.Node.DataDir, cfg.Consensus.Incarnation)
 	if err != nil {
-		return host.Spec{}, startup.Misconfigured(err)
+		return host.Spec{}, startupcheck.Misconfigured(err)
 	}
 	if d.Generation > 0 { // so that replicas of two generations refuse each other
 		incarnation += "@" + strconv.FormatUint(d.Generation, 10)
@@ -83,7 +83,7 @@ func hostSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	}
 	spec, err := replicaSpec(cfg, d, peer, incarnation)
 	spec.RunDir, spec.Groups = filepath.Join(dir, "run"), []consensus.GroupSpec{metadataGroup(cfg)}
-	spec.Start.DataDir = datadir.LogDirOf(dir, metalog.Generation{Number: d.Generation, Backend: d.Backend})
+	spec.Start.DataDir = datadir.LogDirOf(dir, backendswitch.Generation{Number: d.Generation, Backend: d.Backend})
 	return spec, err
 }
 
@@ -93,13 +93,13 @@ func replicaSpec(cfg configs.Config, d definition, peer configs.Peer, incarnatio
 	if err != nil {
 		return spec, err
 	}
-	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, startup.Identity(cfg))
+	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, startupcheck.Identity(cfg))
 	if err != nil {
-		return spec, startup.Misconfigured(err)
+		return spec, startupcheck.Misconfigured(err)
 	}
 	peerTLS, err := peerIdentity(cfg, peer)
 	if err != nil {
-		return spec, startup.Misconfigured(fmt.Errorf("%s: %w", d.tlsKey(), err))
+		return spec, startupcheck.Misconfigured(fmt.Errorf("%s: %w", d.tlsKey(), err))
 	}
 	timing := cfg.Consensus.Timing
 	spec.Start = consensus.StartConfig{
@@ -125,7 +125,7 @@ func peerIdentity(cfg configs.Config, peer configs.Peer) (*consensus.PeerTLS, er
 
 func peerOf(cfg configs.Config, d definition) (configs.Peer, error) {
 	peer, err := cfg.PeerOf(d.Backend, d.section().Peer, d.PortOffset)
-	return peer, startup.Misconfigured(err)
+	return peer, startupcheck.Misconfigured(err)
 }
 
 func metadataGroup(cfg configs.Config) consensus.GroupSpec {
@@ -181,10 +181,10 @@ func AsRunning(ctx context.Context, cfg configs.Config) (configs.Config, error) 
 }
 
 // CurrentSpec is like HostSpec, but for the current generation of the node's log. cfg comes from AsRunning.
-func CurrentSpec(cfg configs.Config) (host.Spec, metalog.Generation, error) {
+func CurrentSpec(cfg configs.Config) (host.Spec, backendswitch.Generation, error) {
 	r, err := resolverAtStart(cfg)
 	if err != nil {
-		return host.Spec{}, metalog.Generation{}, err
+		return host.Spec{}, backendswitch.Generation{}, err
 	}
 	g := r.logs.Current
 	d, err := r.merged(g)

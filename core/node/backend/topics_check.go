@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/configs"
@@ -68,7 +68,7 @@ func DiagnoseDefaultReplication(ctx context.Context, cfg configs.Config) []conse
 		if configs.IsBuiltIn(section) {
 			continue
 		}
-		d, err := fromFile(cfg, metalog.Generation{Backend: section})
+		d, err := fromFile(cfg, backendswitch.Generation{Backend: section})
 		if err != nil {
 			return nil
 		}

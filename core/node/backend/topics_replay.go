@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
 // TopicLogs reads the backends' logs for topics in the data directory of a node whose loglets do not run. After a
@@ -34,7 +34,7 @@ type TopicLogs struct {
 	// Copy, if set, returns a copy of a backend's directory, which is then read in its place.
 	Copy func(dir string) (string, error)
 	// Filter, if set, wraps the sink of Read.
-	Filter func(logdir.Sink) logdir.Sink
+	Filter func(partitiondirs.Sink) partitiondirs.Sink
 	// Patience, if set, is how long an external backend may deliver nothing. The rest of its logs then count as unread.
 	Patience time.Duration
 	// external reads the logs of a backend that is not built in. RunAlone or RunWithPeers sets it.
@@ -52,7 +52,7 @@ type storedLoglet struct {
 }
 
 // Read passes every batch to sink. It skips a damaged log, because the other members may have its records.
-func (t *TopicLogs) Read(sink logdir.Sink) error {
+func (t *TopicLogs) Read(sink partitiondirs.Sink) error {
 	backends, err := datadir.TopicBackendsOf(t.DataDir)
 	if err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -95,7 +95,7 @@ func (s survey) candidates() (all map[string]candidate, known map[string]definit
 	}
 	all, known = map[string]candidate{}, map[string]definition{}
 	for name, section := range s.cfg.TopicBackends() {
-		d, err := fromFile(s.cfg, metalog.Generation{Backend: section})
+		d, err := fromFile(s.cfg, backendswitch.Generation{Backend: section})
 		own := s.cfg.Consensus.Backends[section].Topics
 		d.Listen, d.Advertise, d.PortOffset = own.Listen, own.Advertise, s.earlier[name].PortOffset
 		all[name] = candidate{definition: d, unlaunchable: err}

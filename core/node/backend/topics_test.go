@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/core/node/backend/backendtest"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/startup"
+	"github.com/quorate/quorate/core/node/startupcheck"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
@@ -38,7 +38,7 @@ func (s *site) topicsOf(file string) *Topics {
 	s.WriteConfig(file)
 	cfg, err := s.Load()
 	s.Must(err)
-	dir, err := datadir.Open(s.Data(), startup.Identity(cfg))
+	dir, err := datadir.Open(s.Data(), startupcheck.Identity(cfg))
 	s.Must(err)
 	s.Must(dir.SetReplica(datadir.Replica{ID: 7, Origin: datadir.Joined, State: datadir.ReplicaObserver}))
 	log := slog.New(slog.NewTextHandler(s, nil))

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // Keys of metaFile. generationsKey is absent until the node takes part in a switch.
@@ -24,7 +24,7 @@ const retiredSuffix = ".retired"
 
 // Generations are the metadata logs of a data directory.
 type Generations struct {
-	metalog.State
+	backendswitch.State
 	// First is the backend with which the directory began. It listens at consensus/peer.
 	First string
 
@@ -36,13 +36,13 @@ type Generations struct {
 
 // firstGeneration describes a directory that has never taken part in a switch.
 func firstGeneration(backend string) Generations {
-	return Generations{Current: metalog.Generation{Backend: backend}, First: backend}
+	return Generations{Current: backendswitch.Generation{Backend: backend}, First: backend}
 }
 
 // All returns the generations that are in use, the current one first.
-func (g Generations) All() []metalog.Generation {
-	all := []metalog.Generation{g.Current}
-	for _, other := range []*metalog.Generation{g.Next, g.Previous} {
+func (g Generations) All() []backendswitch.Generation {
+	all := []backendswitch.Generation{g.Current}
+	for _, other := range []*backendswitch.Generation{g.Next, g.Previous} {
 		if other != nil {
 			all = append(all, *other)
 		}
@@ -51,8 +51,8 @@ func (g Generations) All() []metalog.Generation {
 }
 
 // Has reports whether a generation is in use.
-func (g Generations) Has(one metalog.Generation) bool {
-	return slices.ContainsFunc(g.All(), func(x metalog.Generation) bool { return logName(x) == logName(one) })
+func (g Generations) Has(one backendswitch.Generation) bool {
+	return slices.ContainsFunc(g.All(), func(x backendswitch.Generation) bool { return logName(x) == logName(one) })
 }
 
 // plain reports whether backendKey alone describes g.
@@ -61,11 +61,11 @@ func (g Generations) plain() bool {
 }
 
 // LogDirOf returns the directory of a generation's log in the data directory at path.
-func LogDirOf(path string, g metalog.Generation) string { return logPath(path, logName(g)) }
+func LogDirOf(path string, g backendswitch.Generation) string { return logPath(path, logName(g)) }
 
 func logPath(path, name string) string { return filepath.Join(path, "consensus", name) }
 
-func logName(g metalog.Generation) string {
+func logName(g backendswitch.Generation) string {
 	if g.Number == 0 {
 		return g.Backend
 	}
@@ -116,7 +116,7 @@ func GenerationsAtStart(path string, id Identity) (Generations, error) {
 
 // SetGenerations records s durably. Call it before a new generation's log is opened: it sets aside whatever
 // has the name of that log's directory. Call Tidy afterwards.
-func (d *Dir) SetGenerations(s metalog.State) error {
+func (d *Dir) SetGenerations(s backendswitch.State) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	old, err := GenerationsOf(d.Path)
@@ -149,7 +149,7 @@ func (d *Dir) SetGenerations(s metalog.State) error {
 }
 
 // drop notes what Tidy must do with a generation that is no longer in use. One that never took over is removed.
-func (g *Generations) drop(path string, one metalog.Generation, givenUp bool) {
+func (g *Generations) drop(path string, one backendswitch.Generation, givenUp bool) {
 	if _, err := os.Lstat(LogDirOf(path, one)); errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -173,7 +173,7 @@ func (d *Dir) Tidy() error {
 		return err
 	}
 	inUse := func(name string) bool {
-		return slices.ContainsFunc(g.All(), func(x metalog.Generation) bool { return logName(x) == name })
+		return slices.ContainsFunc(g.All(), func(x backendswitch.Generation) bool { return logName(x) == name })
 	}
 	var errs []error
 	for _, name := range g.unused {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // storedGenerations is the value of generationsKey.
@@ -36,7 +36,7 @@ type storedMember struct {
 	Role      consensus.MemberRole `json:"role"`
 }
 
-func storeGeneration(g *metalog.Generation) *storedGeneration {
+func storeGeneration(g *backendswitch.Generation) *storedGeneration {
 	if g == nil {
 		return nil
 	}
@@ -47,11 +47,11 @@ func storeGeneration(g *metalog.Generation) *storedGeneration {
 	return s
 }
 
-func (s *storedGeneration) load() *metalog.Generation {
+func (s *storedGeneration) load() *backendswitch.Generation {
 	if s == nil {
 		return nil
 	}
-	g := &metalog.Generation{Number: s.Number, Backend: s.Backend}
+	g := &backendswitch.Generation{Number: s.Number, Backend: s.Backend}
 	for _, m := range s.Members {
 		g.Members = append(g.Members, consensus.Member(m))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/test/must"
 )
@@ -18,10 +18,10 @@ import (
 var (
 	onEtcd  = datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	settled = datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}
-	zero    = metalog.Generation{Backend: "etcd-raft"}
-	one     = metalog.Generation{Number: 1, Backend: "toy", Members: []consensus.Member{{ReplicaID: 7, BrokerID: 1, Address: "a:1", Role: consensus.Voter}}}
-	two     = metalog.Generation{Number: 2, Backend: "toy"}
-	three   = metalog.Generation{Number: 3, Backend: "etcd-raft"}
+	zero    = backendswitch.Generation{Backend: "etcd-raft"}
+	one     = backendswitch.Generation{Number: 1, Backend: "toy", Members: []consensus.Member{{ReplicaID: 7, BrokerID: 1, Address: "a:1", Role: consensus.Voter}}}
+	two     = backendswitch.Generation{Number: 2, Backend: "toy"}
+	three   = backendswitch.Generation{Number: 3, Backend: "etcd-raft"}
 )
 
 // founded returns a locked directory with the log of generation 0.
@@ -63,13 +63,13 @@ func meta(t *testing.T, d *datadir.Dir) string {
 func TestGenerationsAreRecorded(t *testing.T) {
 	d := founded(t)
 	before := meta(t, d)
-	must.NoError(t, d.SetGenerations(metalog.State{Current: zero}))
+	must.NoError(t, d.SetGenerations(backendswitch.State{Current: zero}))
 	if got := meta(t, d); got != before || !strings.Contains(got, "version=1\n") {
 		t.Errorf("a node that never switched has\n%s\nwant\n%s", got, before)
 	}
 
-	s := metalog.State{Current: one, Previous: &zero, Highest: 1}
-	must.NoError(t, d.SetGenerations(metalog.State{Current: zero, Next: &one, Highest: 1}))
+	s := backendswitch.State{Current: one, Previous: &zero, Highest: 1}
+	must.NoError(t, d.SetGenerations(backendswitch.State{Current: zero, Next: &one, Highest: 1}))
 	fillLog(t, d, "toy@1")
 	must.NoError(t, d.SetGenerations(s))
 	must.NoError(t, d.SetReplica(settled)) // keeps the generations
@@ -101,17 +101,17 @@ func TestTidy(t *testing.T) {
 	fillLog(t, d, "copy@1")
 	fillLog(t, d, "toy@2") // from before a restore
 	for _, step := range []struct {
-		state        metalog.State
+		state        backendswitch.State
 		create, want string
 	}{
-		{metalog.State{Current: zero, Next: &one, Highest: 1}, "toy@1", "etcd-raft toy@1 toy@2"},
-		{metalog.State{Current: zero, Highest: 1}, "", "etcd-raft toy@2"},
-		{metalog.State{Current: zero, Next: &two, Highest: 2}, "toy@2", "etcd-raft toy@2 toy@2.before"},
-		{metalog.State{Current: two, Previous: &zero, Highest: 2}, "", "etcd-raft toy@2 toy@2.before"},
-		{metalog.State{Current: two, Highest: 2}, "", "etcd-raft.retired toy@2 toy@2.before"},
-		{metalog.State{Current: two, Next: &three, Highest: 3}, "etcd-raft@3", "etcd-raft.retired etcd-raft@3 toy@2 toy@2.before"},
-		{metalog.State{Current: three, Previous: &two, Highest: 3}, "", "etcd-raft.retired etcd-raft@3 toy@2 toy@2.before"},
-		{metalog.State{Current: three, Highest: 3}, "", "etcd-raft@3 toy@2.before toy@2.retired"},
+		{backendswitch.State{Current: zero, Next: &one, Highest: 1}, "toy@1", "etcd-raft toy@1 toy@2"},
+		{backendswitch.State{Current: zero, Highest: 1}, "", "etcd-raft toy@2"},
+		{backendswitch.State{Current: zero, Next: &two, Highest: 2}, "toy@2", "etcd-raft toy@2 toy@2.before"},
+		{backendswitch.State{Current: two, Previous: &zero, Highest: 2}, "", "etcd-raft toy@2 toy@2.before"},
+		{backendswitch.State{Current: two, Highest: 2}, "", "etcd-raft.retired toy@2 toy@2.before"},
+		{backendswitch.State{Current: two, Next: &three, Highest: 3}, "etcd-raft@3", "etcd-raft.retired etcd-raft@3 toy@2 toy@2.before"},
+		{backendswitch.State{Current: three, Previous: &two, Highest: 3}, "", "etcd-raft.retired etcd-raft@3 toy@2 toy@2.before"},
+		{backendswitch.State{Current: three, Highest: 3}, "", "etcd-raft@3 toy@2.before toy@2.retired"},
 	} {
 		must.NoError(t, d.SetGenerations(step.state))
 		if step.create != "" {
@@ -166,10 +166,10 @@ func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 	d, err := datadir.Open(t.TempDir(), onEtcd)
 	must.NoError(t, err)
 	defer d.Close()
-	if err := d.SetGenerations(metalog.State{Current: metalog.Generation{Backend: "../wal"}}); err == nil {
+	if err := d.SetGenerations(backendswitch.State{Current: backendswitch.Generation{Backend: "../wal"}}); err == nil {
 		t.Error("a backend's name may lead out of consensus/")
 	}
-	must.NoError(t, d.SetGenerations(metalog.State{Current: two, Highest: 2}))
+	must.NoError(t, d.SetGenerations(backendswitch.State{Current: two, Highest: 2}))
 	if g, err := datadir.GenerationsOf(d.Path); err != nil || g.First != "toy" || g.Current.Number != 2 {
 		t.Errorf("got %+v, %v, want generation 2 of toy as the first", g, err)
 	}
@@ -178,9 +178,9 @@ func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 // A rejoin, like a restore and a recovery, starts the record of generations again.
 func TestRetiredLogIsNotForgotten(t *testing.T) {
 	d := founded(t)
-	must.NoError(t, d.SetGenerations(metalog.State{Current: zero, Next: &one, Highest: 1}))
+	must.NoError(t, d.SetGenerations(backendswitch.State{Current: zero, Next: &one, Highest: 1}))
 	fillLog(t, d, "toy@1")
-	must.NoError(t, d.SetGenerations(metalog.State{Current: one, Highest: 1}))
+	must.NoError(t, d.SetGenerations(backendswitch.State{Current: one, Highest: 1}))
 	must.NoError(t, d.Tidy())
 	wantLogs(t, d, "etcd-raft.retired toy@1")
 	_, err := d.SetAsideLogs()

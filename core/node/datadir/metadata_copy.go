@@ -9,7 +9,7 @@ import (
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// MetadataCopyOf returns the file in which a member keeps its own copy of the metadata; see package localsnapshot.
+// MetadataCopyOf returns the file in which a member keeps its own copy of the metadata; see package recoverysnapshot.
 func MetadataCopyOf(path string) string { return filepath.Join(path, "metadata.qa") }
 
 func (r *Restore) stagedCopy() string { return MetadataCopyOf(r.Path) + ".restore" }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // incarnationKey is a key of metaFile.
@@ -184,7 +184,7 @@ func (d *Dir) replaceLogs(built string) (kept string, err error) {
 }
 
 // setAside renames the directories of these generations, and returns the new path of the first.
-func (d *Dir) setAside(generations []metalog.Generation) (first string, err error) {
+func (d *Dir) setAside(generations []backendswitch.Generation) (first string, err error) {
 	for _, g := range slices.Backward(generations) {
 		if first, err = moveAside(LogDirOf(d.Path, g)); err != nil {
 			return "", err

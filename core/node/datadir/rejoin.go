@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -60,7 +60,7 @@ func (d *Dir) LogDirInUse() (string, error) {
 // logDirs returns the directories of all generations, and that of a new log. They need not exist or differ.
 func (d *Dir) logDirs() (dirs []string, _ error) {
 	logs, err := GenerationsOf(d.Path)
-	for _, g := range append(logs.All(), metalog.Generation{Backend: d.id.Backend}) {
+	for _, g := range append(logs.All(), backendswitch.Generation{Backend: d.id.Backend}) {
 		dirs = append(dirs, LogDirOf(d.Path, g))
 	}
 	return dirs, err

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -28,7 +28,7 @@ import (
 // restore resolves a prepared switch: it commits if any node has, and abandons it otherwise.
 type Restore struct {
 	*Dir
-	current metalog.Generation
+	current backendswitch.Generation
 }
 
 // Switch is everything that Commit needs, so that an interrupted restore can be finished.
@@ -68,7 +68,7 @@ func OpenForRestore(path string, id Identity, readOnly bool) (*Restore, error) {
 	}
 	r := &Restore{Dir: d}
 	logs, err := GenerationsOf(path)
-	r.current = metalog.Generation{Number: logs.Current.Number, Backend: id.Backend}
+	r.current = backendswitch.Generation{Number: logs.Current.Number, Backend: id.Backend}
 	if err := cmp.Or(r.restorable(), err); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -197,7 +197,7 @@ func (r *Restore) Commit(s Switch) error {
 	if err := r.resetMeta(id, s.Replica); err != nil {
 		return err
 	}
-	r.current = metalog.Generation{Backend: id.Backend}
+	r.current = backendswitch.Generation{Backend: id.Backend}
 	if err := from.removeMarker(); err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/consensus/sdk/tlsalert"
+	"github.com/quorate/quorate/consensus/sdk/tlslinger"
 )
 
 // listener counts every new connection as a stranger.
@@ -78,7 +78,7 @@ func (c *conn) Close() error {
 		return c.release()
 	}
 	go func() { // a stopping server closes its connections one by one, under a lock
-		tlsalert.Linger(c.Conn)
+		tlslinger.Linger(c.Conn)
 		_ = c.release() // no caller is left to report to
 	}()
 	return nil

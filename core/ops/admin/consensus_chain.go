@@ -2,9 +2,9 @@ package admin
 
 import (
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
 // Chain reports on the backends behind a node's metadata log. No method blocks.
@@ -12,11 +12,11 @@ type Chain interface {
 	// Observer reports whether the node follows the log without a replica.
 	Observer() bool
 	// Running returns the backends that run on the node.
-	Running() []metalog.Running
+	Running() []backendswitch.Running
 	// Overview describes the log, given its members. Without members it lists no observers.
-	Overview(members []consensus.Member) backendswitch.Overview
+	Overview(members []consensus.Member) switchstatus.Overview
 	// Logs says whether the metadata log and the node's loglets commit.
-	Logs() commitstatus.Logs
+	Logs() commithealth.Logs
 }
 
 const (
@@ -40,7 +40,7 @@ type BackendStatus struct {
 func (s ConsensusStatus) IsObserver() bool { return s.Replica.Role == observerRole }
 
 // backends describes the running backends without calling them, because a backend on trial may hang.
-func backends(running []metalog.Running) (out []BackendStatus) {
+func backends(running []backendswitch.Running) (out []BackendStatus) {
 	for _, r := range running {
 		lead, _ := r.Client.LeaderFor(consensus.Metadata)
 		d := r.Client.Describe()

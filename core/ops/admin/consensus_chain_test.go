@@ -7,20 +7,20 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
 // preparing is a node during the first step of a switch. It is an observer if no backend runs on it.
-type preparing []metalog.Running
+type preparing []backendswitch.Running
 
-func (p preparing) Observer() bool             { return len(p) == 0 }
-func (p preparing) Running() []metalog.Running { return p }
-func (preparing) Logs() commitstatus.Logs      { return commitstatus.Logs{} }
+func (p preparing) Observer() bool                   { return len(p) == 0 }
+func (p preparing) Running() []backendswitch.Running { return p }
+func (preparing) Logs() commithealth.Logs            { return commithealth.Logs{} }
 
-func (p preparing) Overview([]consensus.Member) backendswitch.Overview {
-	return backendswitch.Overview{Backend: "old", Generation: 3, Switch: backendswitch.Status{Step: "prepare"}}
+func (p preparing) Overview([]consensus.Member) switchstatus.Overview {
+	return switchstatus.Overview{Backend: "old", Generation: 3, Switch: switchstatus.Status{Step: "prepare"}}
 }
 
 func TestStatusDuringASwitch(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
 // ConsensusStatus is the response to GET /consensus: one node's view of the metadata log, and the
@@ -23,17 +23,17 @@ type ConsensusStatus struct {
 	// Error explains why Replica, Config and Peers are unknown. It is empty otherwise.
 	Error string `json:"error,omitempty"`
 	// Logs says whether the metadata log and the node's loglets commit.
-	Logs commitstatus.Logs `json:"logs,omitzero"`
+	Logs commithealth.Logs `json:"logs,omitzero"`
 
 	// Name is the current backend's name in the config file; Backend is what its plugin calls itself.
 	Name string `json:"name,omitempty"`
 	// Generation is 0 until the first switch of backends, and grows with each.
-	Generation uint64                   `json:"generation"`
-	Backends   []BackendStatus          `json:"backends,omitempty"` // all that run on the node; none on an observer
-	Observers  []backendswitch.Observer `json:"observers,omitempty"`
-	Switch     backendswitch.Status     `json:"switch,omitzero"`
+	Generation uint64                  `json:"generation"`
+	Backends   []BackendStatus         `json:"backends,omitempty"` // all that run on the node; none on an observer
+	Observers  []switchstatus.Observer `json:"observers,omitempty"`
+	Switch     switchstatus.Status     `json:"switch,omitzero"`
 	// RefusedReloads covers the node itself and the members of the log.
-	RefusedReloads backendswitch.RefusedReloads `json:"refused_reloads,omitempty"`
+	RefusedReloads switchstatus.RefusedReloads `json:"refused_reloads,omitempty"`
 }
 
 // PluginStatus describes the state of the plugin's process.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 )
 
 // ConsensusTopics reports on the topics that consensus backends replicate. No method blocks.
@@ -20,7 +20,7 @@ type ConsensusTopics interface {
 // and the node's own part in them.
 type ReplicationStatus struct {
 	Node int32 `json:"node"`
-	replication.Report
+	replicationstatus.Report
 	Offers   []Offer         `json:"offers,omitempty"`
 	Backends []TopicsBackend `json:"backends,omitempty"`
 	Local    []LogletReplica `json:"local,omitempty"`

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -20,19 +20,19 @@ type Commits struct {
 	Lost   func() bool
 	Topics Topics
 
-	metadata commitstatus.Tracker
+	metadata commithealth.Tracker
 }
 
-func (c *Commits) observeMetadata() commitstatus.State {
-	return c.metadata.Observe(func() commitstatus.Sample {
+func (c *Commits) observeMetadata() commithealth.State {
+	return c.metadata.Observe(func() commithealth.Sample {
 		lead, _ := c.Client.LeaderFor(consensus.Metadata)
-		return commitstatus.Sample{Applied: c.Image().Gate, Lead: lead, Proposing: c.Proposing(lead.Term), Outdated: c.Lost()}
+		return commithealth.Sample{Applied: c.Image().Gate, Lead: lead, Proposing: c.Proposing(lead.Term), Outdated: c.Lost()}
 	})
 }
 
 // Logs returns the state of each log.
-func (c *Commits) Logs() commitstatus.Logs {
-	logs := commitstatus.Logs{Metadata: c.observeMetadata(), Loglets: map[uint64]commitstatus.State{}}
+func (c *Commits) Logs() commithealth.Logs {
+	logs := commithealth.Logs{Metadata: c.observeMetadata(), Loglets: map[uint64]commithealth.State{}}
 	for id, s := range c.Topics.members() {
 		if s.Partitions > 0 {
 			logs.Loglets[uint64(id)] = s.State
@@ -49,7 +49,7 @@ var (
 )
 
 // FailingLogs exports the states that it returns.
-type FailingLogs func() commitstatus.Logs
+type FailingLogs func() commithealth.Logs
 
 // Describe implements prometheus.Collector.
 func (FailingLogs) Describe(out chan<- *prometheus.Desc) {
@@ -60,8 +60,8 @@ func (FailingLogs) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (f FailingLogs) Collect(out chan<- prometheus.Metric) {
 	logs := f()
-	for _, reason := range []commitstatus.State{commitstatus.NoLeader, commitstatus.NoCommits} {
-		failing := func(state commitstatus.State) float64 {
+	for _, reason := range []commithealth.State{commithealth.NoLeader, commithealth.NoCommits} {
+		failing := func(state commithealth.State) float64 {
 			if state == reason {
 				return 1
 			}
@@ -78,5 +78,5 @@ func (f FailingLogs) Collect(out chan<- prometheus.Metric) {
 
 // Starting stands in for FailingLogs until a node has a broker. If all nodes restart while their store is down, none gets that far.
 func Starting() FailingLogs {
-	return func() commitstatus.Logs { return commitstatus.Logs{Metadata: commitstatus.NoLeader} }
+	return func() commithealth.Logs { return commithealth.Logs{Metadata: commithealth.NoLeader} }
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
 // The alert needs the zeros too: one member that commits outweighs those that know no leader.
 func TestEveryLogletHasItsSeries(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(FailingLogs(func() commitstatus.Logs {
-		return commitstatus.Logs{Loglets: map[uint64]commitstatus.State{7: commitstatus.Committing, 8: commitstatus.NoLeader}}
+	reg.MustRegister(FailingLogs(func() commithealth.Logs {
+		return commithealth.Logs{Loglets: map[uint64]commithealth.State{7: commithealth.Committing, 8: commithealth.NoLeader}}
 	}))
 	w := httptest.NewRecorder()
 	promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil))

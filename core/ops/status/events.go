@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
@@ -18,7 +18,7 @@ type eventWatcher struct {
 	broker int32
 	events *timeseries.Events
 
-	current  metalog.Generation
+	current  backendswitch.Generation
 	term     uint64 // of the last election; terms continue across a switch
 	restarts map[pluginUse]int
 	image    *metadata.Image
@@ -58,7 +58,7 @@ func (n *Node) WatchEvents(ctx context.Context) error {
 }
 
 // seeLeader leaves an election for the next look if the leader's broker is not known yet.
-func (w *eventWatcher) seeLeader(now time.Time, g metalog.Generation, lead consensus.Leadership, members []consensus.Member) {
+func (w *eventWatcher) seeLeader(now time.Time, g backendswitch.Generation, lead consensus.Leadership, members []consensus.Member) {
 	if w.current.Backend == "" || g.Number != w.current.Number {
 		if w.current.Backend != "" {
 			w.events.Add(timeseries.Event{Time: now, Kind: timeseries.Switch, Backend: g.Backend, Generation: g.Number, Detail: w.current.Backend})
@@ -73,7 +73,7 @@ func (w *eventWatcher) seeLeader(now time.Time, g metalog.Generation, lead conse
 	}
 }
 
-func (w *eventWatcher) seePlugins(now time.Time, running []metalog.Running, forTopics map[string]consensus.Client) {
+func (w *eventWatcher) seePlugins(now time.Time, running []backendswitch.Running, forTopics map[string]consensus.Client) {
 	restarts := make(map[pluginUse]int, len(running)+len(forTopics))
 	see := func(use pluginUse, h consensus.Health) {
 		if restarts[use] = h.Restarts; h.Restarts > w.restarts[use] {

@@ -2,25 +2,25 @@ package status
 
 import (
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // Log tells operators about the backends of the metadata log, its observers, and a switch. It implements admin.Chain.
 type Log struct {
 	Client     consensus.Client
-	Chain      *metalog.Log // nil if the backend cannot be switched
+	Chain      *backendswitch.Log // nil if the backend cannot be switched
 	Image      func() *metadata.Image
 	Controller *controller.Controller
 	Commits    *Commits
 }
 
 // Logs implements admin.Chain.
-func (v Log) Logs() commitstatus.Logs { return v.Commits.Logs() }
+func (v Log) Logs() commithealth.Logs { return v.Commits.Logs() }
 
 // Observer implements admin.Chain.
 func (v Log) Observer() bool {
@@ -32,18 +32,18 @@ func (v Log) Observer() bool {
 }
 
 // Running implements admin.Chain.
-func (v Log) Running() []metalog.Running {
+func (v Log) Running() []backendswitch.Running {
 	if v.Chain == nil {
-		only := metalog.Generation{Backend: v.Client.Describe().Backend}
-		return []metalog.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
+		only := backendswitch.Generation{Backend: v.Client.Describe().Backend}
+		return []backendswitch.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
 	}
 	return v.Chain.Running()
 }
 
 // Overview implements admin.Chain.
-func (v Log) Overview(members []consensus.Member) backendswitch.Overview {
+func (v Log) Overview(members []consensus.Member) switchstatus.Overview {
 	img := v.Image()
-	o := backendswitch.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}
+	o := switchstatus.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}
 	if v.Chain == nil {
 		return o
 	}
@@ -53,7 +53,7 @@ func (v Log) Overview(members []consensus.Member) backendswitch.Overview {
 	}
 	o.RefusedReloads = v.refusedReloads()
 	s := v.Chain.Switch()
-	o.Switch = backendswitch.Status{
+	o.Switch = switchstatus.Status{
 		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
 		Blocked: s.Blocked, Checking: s.Checking, GivenUp: s.GivenUp, Failures: img.Switch.FailedAttempts(),
 	}
@@ -63,7 +63,7 @@ func (v Log) Overview(members []consensus.Member) backendswitch.Overview {
 	return o
 }
 
-func (v Log) refusedReloads() backendswitch.RefusedReloads {
+func (v Log) refusedReloads() switchstatus.RefusedReloads {
 	if v.Chain == nil {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (v Log) refusedReloads() backendswitch.RefusedReloads {
 }
 
 // observers returns the registered brokers that are not among the members, if those are known.
-func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []backendswitch.Observer) {
+func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []switchstatus.Observer) {
 	if len(members) == 0 {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []b
 		applied[o.Broker] = o.Applied
 	}
 	for _, b := range controller.ObserversOf(img, members) {
-		out = append(out, backendswitch.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
+		out = append(out, switchstatus.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
 	}
 	return out
 }

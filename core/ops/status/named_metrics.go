@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/core/ops/exporter"
 	"github.com/quorate/quorate/core/ops/impersonation"
+	"github.com/quorate/quorate/core/ops/kafkaexporter"
 	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // NamedMetrics shows each scraper the topics and groups that it may describe. It implements admin.NamedMetrics.
@@ -29,10 +29,10 @@ type NamedMetrics struct {
 	Replicas *replica.Manager
 	History  *timeseries.History
 
-	BlockedLetters func() []adminapi.BlockedLetters
+	BlockedLetters func() []adminrpc.BlockedLetters
 }
 
-func (m NamedMetrics) filter(who admin.Scraper) exporter.Filter {
+func (m NamedMetrics) filter(who admin.Scraper) kafkaexporter.Filter {
 	id := impersonation.Identity{Principal: who.Principal, Host: who.Host}
 	return func(r acl.Resource) bool { return !who.Foreign && (m.ShowAllNames || m.MayDescribe(id, r)) }
 }
@@ -47,7 +47,7 @@ func (m NamedMetrics) seesNames(who admin.Scraper) bool {
 
 // Topics implements admin.NamedMetrics.
 func (m NamedMetrics) Topics(who admin.Scraper) prometheus.Collector {
-	return exporter.Topics{Image: m.Image(), Replicas: m.Replicas, Shows: m.filter(who), Limit: m.MaxTopics, BlockedLetters: m.BlockedLetters()}
+	return kafkaexporter.Topics{Image: m.Image(), Replicas: m.Replicas, Shows: m.filter(who), Limit: m.MaxTopics, BlockedLetters: m.BlockedLetters()}
 }
 
 // Cluster implements admin.NamedMetrics.
@@ -56,11 +56,11 @@ func (m NamedMetrics) Cluster(ctx context.Context, who admin.Scraper) (func(io.W
 		return nil, errors.New("this node has not caught up with the cluster yet; see /readyz")
 	}
 	if !m.seesNames(who) {
-		return func(w io.Writer) error { return exporter.WriteWithoutNames(w, m.Image()) }, nil
+		return func(w io.Writer) error { return kafkaexporter.WriteWithoutNames(w, m.Image()) }, nil
 	}
 	survey, err := m.History.RecentSurvey(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return func(w io.Writer) error { return exporter.WriteCluster(w, survey, m.filter(who)) }, nil
+	return func(w io.Writer) error { return kafkaexporter.WriteCluster(w, survey, m.filter(who)) }, nil
 }

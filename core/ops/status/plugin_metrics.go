@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
@@ -34,7 +34,9 @@ var backendPrefixes = map[string]string{
 }
 
 // consensusMetrics exports the process metrics and the own metrics of each running backend, with the backend as a label.
-type consensusMetrics struct{ running func() []metalog.Running }
+type consensusMetrics struct {
+	running func() []backendswitch.Running
+}
 
 // Describe implements prometheus.Collector. It sends nothing, because a backend's metrics are not
 // known in advance.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // measured is a backend with metrics.
@@ -101,8 +101,8 @@ func TestMetricsOfTwoBackends(t *testing.T) {
 	}}
 	other.SetDown(true)
 	for _, use := range []string{"next", "previous"} {
-		got := gatherFrom(t, func() []metalog.Running {
-			return []metalog.Running{{Role: "current", Client: current}, {Role: use, Client: other}}
+		got := gatherFrom(t, func() []backendswitch.Running {
+			return []backendswitch.Running{{Role: "current", Client: current}, {Role: use, Client: other}}
 		})
 		for _, want := range []string{
 			"quorate_consensus_plugin_up 1", "quorate_consensus_queue_length 3",
@@ -116,7 +116,7 @@ func TestMetricsOfTwoBackends(t *testing.T) {
 }
 
 // only lists c as the only running backend.
-func only(c consensus.Client) func() []metalog.Running {
+func only(c consensus.Client) func() []backendswitch.Running {
 	return Log{Client: c}.Running
 }
 
@@ -126,7 +126,7 @@ func gather(t *testing.T, c consensus.Client) []string {
 }
 
 // gatherFrom returns the name and value of every series.
-func gatherFrom(t *testing.T, running func() []metalog.Running) []string {
+func gatherFrom(t *testing.T, running func() []backendswitch.Running) []string {
 	t.Helper()
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(consensusMetrics{running})

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/cluster/membership"
 )
 
@@ -19,7 +19,7 @@ type Quorum struct {
 // Annotate implements api.Quorum. A forwarded response keeps the leader's overview. Without a leader, this broker's own
 // can still show that a switch is the reason.
 func (q Quorum) Annotate(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) {
-	if !backendswitch.Missing(req, resp) {
+	if !switchstatus.Missing(req, resp) {
 		return
 	}
 	var members []consensus.Member

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/replication"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -65,12 +65,12 @@ func (v Topics) Status() admin.ReplicationStatus {
 }
 
 // Report implements api.ConsensusTopics.
-func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replication.Report {
-	report := replication.Report{Topics: map[string]replication.Topic{}, Troubles: troubles(img)}
+func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replicationstatus.Report {
+	report := replicationstatus.Report{Topics: map[string]replicationstatus.Topic{}, Troubles: troubles(img)}
 	broker, used := img.BrokerConfig(v.Broker, v.Static), map[uint64]bool{}
 	for _, t := range topics {
 		if m, ok := img.MirrorTopic(t.ID); ok {
-			report.Topics[t.Name] = replication.Topic{Wanted: replication.InSyncReplicas, Mirror: m.Source}
+			report.Topics[t.Name] = replicationstatus.Topic{Wanted: replicationstatus.InSyncReplicas, Mirror: m.Source}
 			continue
 		}
 		config := img.TopicConfig(t.Name, broker)
@@ -97,10 +97,10 @@ func involvesBackend(config metadata.TopicConfig, t *metadata.Topic) bool {
 	return config.Replication() != metadata.InSyncReplicas || slices.ContainsFunc(t.Partitions, (*metadata.Partition).OnLoglet)
 }
 
-func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata.Topic) replication.Topic {
-	out, shares := replication.Topic{Wanted: config.Replication()}, map[replication.State]int{}
+func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata.Topic) replicationstatus.Topic {
+	out, shares := replicationstatus.Topic{Wanted: config.Replication()}, map[replicationstatus.State]int{}
 	for n, p := range t.Partitions {
-		var state replication.State
+		var state replicationstatus.State
 		state.Now, state.Why = img.Replication(config, p)
 		if p.Slot != nil {
 			state.Loglet = uint64(p.Slot.Loglet)
@@ -108,7 +108,7 @@ func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata
 		at, ok := shares[state]
 		if !ok {
 			at, shares[state] = len(out.Shares), len(out.Shares)
-			out.Shares = append(out.Shares, replication.Share{State: state})
+			out.Shares = append(out.Shares, replicationstatus.Share{State: state})
 		}
 		out.Shares[at].Partitions = append(out.Shares[at].Partitions, int32(n))
 	}
@@ -116,14 +116,14 @@ func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata
 }
 
 // describeLoglet prefers a member's own view to the image, which stands still while the metadata log has no majority.
-func (v Topics) describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.GroupID]loglet.Status) replication.Loglet {
-	out := replication.Loglet{ID: uint64(l.ID), Backend: l.Backend, Plugin: plugin, Leader: l.Leader, Starting: !l.Formed, Ending: l.Ending}
+func (v Topics) describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.GroupID]loglet.Status) replicationstatus.Loglet {
+	out := replicationstatus.Loglet{ID: uint64(l.ID), Backend: l.Backend, Plugin: plugin, Leader: l.Leader, Starting: !l.Formed, Ending: l.Ending}
 	own, member := members[l.ID]
 	if member && own.Broken == "" && own.Terms >= l.Terms {
 		out.Leader = own.Leader
 	}
 	for _, id := range l.Brokers() {
-		m := replication.Member{Broker: id, InSync: slices.Contains(l.InSync, id), LagBytes: -1, LagMillis: -1, SilentMillis: -1}
+		m := replicationstatus.Member{Broker: id, InSync: slices.Contains(l.InSync, id), LagBytes: -1, LagMillis: -1, SilentMillis: -1}
 		if at := slices.IndexFunc(own.Members, func(lag loglet.Lag) bool { return lag.Broker == id }); at >= 0 {
 			lag := own.Members[at]
 			m.InSync, m.Broken = m.InSync && lag.InSync, lag.Broken
@@ -138,15 +138,15 @@ func (v Topics) describeLoglet(l *metadata.Loglet, plugin string, members map[co
 }
 
 // troubles leaves out the brokers that are down, whose last report says nothing about the present.
-func troubles(img *metadata.Image) (all []replication.Trouble) {
+func troubles(img *metadata.Image) (all []replicationstatus.Trouble) {
 	for b := range img.Brokers() {
 		for _, o := range b.Offers {
 			if fails(o) && !b.Fenced {
-				all = append(all, replication.Trouble{Broker: b.ID, Backend: o.Backend, Plugin: o.Plugin, Why: o.Trouble})
+				all = append(all, replicationstatus.Trouble{Broker: b.ID, Backend: o.Backend, Plugin: o.Plugin, Why: o.Trouble})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b replication.Trouble) int { return cmp.Compare(a.Broker, b.Broker) })
+	slices.SortStableFunc(all, func(a, b replicationstatus.Trouble) int { return cmp.Compare(a.Broker, b.Broker) })
 	return all
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
@@ -26,7 +26,7 @@ type Vitals struct {
 	MissingVote func() string
 	// HeartbeatAges is that of the controller.
 	HeartbeatAges func() map[int32]time.Duration
-	Clock         *clock.Cluster
+	Clock         *clustertime.Cluster
 	// FileEdits is as in diagnosis.View. It may be nil.
 	FileEdits func() *diagnosis.FileEdits
 	// Started is when the broker started.

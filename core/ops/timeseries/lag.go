@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/ops/impersonation"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // Lags are the groups that a person may describe, each with only the topics that the person may describe.

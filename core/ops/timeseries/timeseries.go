@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -51,7 +51,7 @@ type Config struct {
 	Image    func() *metadata.Image
 	Replicas Replicas
 	Groups   Groups
-	Clock    *clock.Cluster // gives records their ages
+	Clock    *clustertime.Cluster // gives records their ages
 	// MayDescribe applies the ACLs.
 	MayDescribe func(impersonation.Identity, acl.Resource) bool
 }

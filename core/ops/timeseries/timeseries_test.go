@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 type fakeReplicas struct {

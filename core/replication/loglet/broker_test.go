@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -238,17 +238,17 @@ func (b *broker) wantLogged(text string, times int) {
 }
 
 // told returns and forgets the last report to the controller.
-func (b *broker) told() (r logletstate.Report) {
+func (b *broker) told() (r logletreport.Report) {
 	b.locked(func() { r, b.report = b.report, r })
 	return r
 }
 
 // state is like told. It returns zero if there was no report.
-func (b *broker) state() logletstate.State {
+func (b *broker) state() logletreport.State {
 	if s := b.told().State; s != nil {
 		return *s
 	}
-	return logletstate.State{}
+	return logletreport.State{}
 }
 
 // reported returns and forgets the last report to the leader.

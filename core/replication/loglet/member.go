@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -52,7 +52,7 @@ type member struct {
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
-	tracker commitstatus.Tracker
+	tracker commithealth.Tracker
 	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label

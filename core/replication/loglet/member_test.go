@@ -6,9 +6,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -43,13 +43,13 @@ func TestNewTermCutsWhatTheLeaderHasNotCommitted(t *testing.T) {
 		b.produce(1, "c") // before the controller has recorded the term
 		b.pass(interval)
 		b.want("slot 1", "commit ab", "cut 2", "cut 2", "commit c")
-		equal(b, "state", b.state(), logletstate.State{
+		equal(b, "state", b.state(), logletreport.State{
 			Loglet: theLoglet, Terms: 3, Leads: true, InSync: []int32{2, 1, 3}, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3},
 		})
 
 		b.change(func(l *metadata.Loglet) { l.Terms = 3 })
 		b.pass(interval)
-		equal(b, "state once the image has it", b.state(), logletstate.State{})
+		equal(b, "state once the image has it", b.state(), logletreport.State{})
 	})
 }
 
@@ -116,7 +116,7 @@ func TestFollowerSavesWhatTheLeaderCallsStable(t *testing.T) {
 		b.pass(interval)
 		b.want("snapshots", "2")
 		b.want("slot 1", "settle 2")
-		equal(b, "status", b.set.Status(), []Status{{ID: theLoglet, Backend: "raft", Leader: 2, Terms: 1, Partitions: 2, State: commitstatus.Committing, Applied: 2, AppliedBytes: want.Bytes}})
+		equal(b, "status", b.set.Status(), []Status{{ID: theLoglet, Backend: "raft", Leader: 2, Terms: 1, Partitions: 2, State: commithealth.Committing, Applied: 2, AppliedBytes: want.Bytes}})
 
 		b.stop()
 		b.commit(appendOf(1, "c"))
@@ -161,7 +161,7 @@ func TestMemberContinuesWithoutAnIncompletePartition(t *testing.T) {
 		b.want("snapshots")
 		equal(b, "lacks", b.reported().Lacks, "[0 1]")
 		equal(b, "leaders", []int32{b.view(1).Leader, b.view(2).Leader}, []int32{metadata.NoLeader, 2})
-		equal(b, "state", b.state(), logletstate.State{})
+		equal(b, "state", b.state(), logletreport.State{})
 	})
 }
 

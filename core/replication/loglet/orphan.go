@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -62,13 +62,13 @@ func (m *member) reviewSpell(now time.Time) *spell {
 }
 
 // describeOrphan adds what an unclean election needs to s.
-func (m *member) describeOrphan(s *logletstate.State, now time.Time) {
+func (m *member) describeOrphan(s *logletreport.State, now time.Time) {
 	spell := m.spell.Load()
 	s.Unread = m.view.Leader == metadata.NoLeader && !spell.searched.Load() // first, because the search extends the copies
 	s.Records = m.machine.records()
 	s.Abandoned = now.Sub(spell.began) > m.cfg.MaxLagTime
 	for _, slot := range byNumber(m.machine.slots) {
-		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: slot.Slot.Number, Copy: slot.Partition.Copy()})
+		s.Copies = append(s.Copies, logletreport.SlotCopy{Slot: slot.Slot.Number, Copy: slot.Partition.Copy()})
 	}
 }
 
@@ -186,12 +186,12 @@ func (m *member) runFormer(ctx context.Context) {
 		if l.Leader != metadata.NoLeader {
 			continue
 		}
-		s := logletstate.State{Loglet: m.id}
+		s := logletreport.State{Loglet: m.id}
 		for _, number := range slices.Sorted(maps.Keys(partitions)) {
-			s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: number, Copy: partitions[number].Copy()})
+			s.Copies = append(s.Copies, logletreport.SlotCopy{Slot: number, Copy: partitions[number].Copy()})
 		}
 		limited, cancel := context.WithTimeout(ctx, m.cfg.silentAfter())
-		if err := m.report(limited, logletstate.Report{State: &s}); err != nil {
+		if err := m.report(limited, logletreport.Report{State: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		}
 		cancel()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -26,12 +26,12 @@ func TestOrphanReportsItsCopies(t *testing.T) {
 		b.commit(appendOf(1, "ab"))
 		b.orphan()
 		b.pass(interval)
-		equal(b, "during an ordinary election", b.state(), logletstate.State{})
+		equal(b, "during an ordinary election", b.state(), logletreport.State{})
 		b.pass(interval)
 		equal(b, "unread at first", b.state().Unread, true)
 		b.pass(b.cfg.MaxLagTime - 2*interval)
-		equal(b, "state", b.state(), logletstate.State{
-			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletstate.SlotCopy{{Slot: 1, End: 2, HighWatermark: 2}, {Slot: 2}},
+		equal(b, "state", b.state(), logletreport.State{
+			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletreport.SlotCopy{{Slot: 1, End: 2, HighWatermark: 2}, {Slot: 2}},
 		})
 		b.pass(interval)
 		equal(b, "abandoned", b.state().Abandoned, true)
@@ -39,7 +39,7 @@ func TestOrphanReportsItsCopies(t *testing.T) {
 
 		b.elect(3)
 		b.pass(4 * interval)
-		equal(b, "with a leader", b.state(), logletstate.State{})
+		equal(b, "with a leader", b.state(), logletreport.State{})
 	})
 }
 
@@ -129,10 +129,10 @@ func TestFormerMemberOnlyReportsItsCopies(t *testing.T) {
 		b.startUnder(2)
 		b.release(1, false)
 		b.pass(interval)
-		equal(b, "with a leader", b.state(), logletstate.State{})
+		equal(b, "with a leader", b.state(), logletreport.State{})
 		b.orphan()
 		b.pass(interval)
-		equal(b, "state", b.state(), logletstate.State{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, End: 5}}})
+		equal(b, "state", b.state(), logletreport.State{Loglet: theLoglet, Copies: []logletreport.SlotCopy{{Slot: 2, End: 5}}})
 		equal(b, "backends", len(b.set.Backends()), 0)
 		equal(b, "status", b.set.Status(), "[]")
 	})

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -47,7 +47,7 @@ func TestOffersAreRepeatedUntilTheImageHasThem(t *testing.T) {
 		equal(b, "repeated", b.told().Offers, &offers)
 		b.record(metadata.OffersRecord{Broker: 1, Offers: offers})
 		b.pass(interval)
-		equal(b, "once they are recorded", b.told(), logletstate.Report{})
+		equal(b, "once they are recorded", b.told(), logletreport.Report{})
 		b.record(metadata.OffersRecord{Broker: 1})
 		equal(b, "once they are lost", b.told().Offers, &offers)
 	})
@@ -65,7 +65,7 @@ func TestFailureAppearsInTheOfferForAWhile(t *testing.T) {
 		b.record(metadata.OffersRecord{Broker: 1, Offers: offers})
 		b.dissolve(false)
 		b.pass(b.cfg.MaxLagTime - interval)
-		equal(b, "too early", b.told(), logletstate.Report{})
+		equal(b, "too early", b.told(), logletreport.Report{})
 		b.pass(interval)
 		equal(b, "offers", b.told().Offers, &[]metadata.Offer{{Backend: "raft"}})
 	})

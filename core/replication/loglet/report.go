@@ -7,13 +7,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/storage/diskquota"
 )
 
 // Controller passes reports to the active controller. After an error, a report may still take effect.
 type Controller interface {
-	ReportLoglets(ctx context.Context, r logletstate.Report) error
+	ReportLoglets(ctx context.Context, r logletreport.Report) error
 }
 
 // MaxReported bounds the partitions in one report.

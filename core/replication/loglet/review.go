@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -25,8 +25,8 @@ type outbox struct {
 	due        bool               // a report is due even if nothing has been synced
 	synced     uint64             // in the last report
 	applied    uint64             // at the last review
-	stuck      commitstatus.Spell // the backend's leader is this member, unready and not applying
-	hidden     commitstatus.Spell // this member leads while clients are not told of its broker
+	stuck      commithealth.Spell // the backend's leader is this member, unready and not applying
+	hidden     commithealth.Spell // this member leads while clients are not told of its broker
 	handedOver time.Time          // when the last hand-over began
 	refusals   *atomic.Int32
 }
@@ -55,7 +55,7 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	case due:
 		m.reportProgress(progress)
 		if orphaned {
-			s := logletstate.State{Loglet: m.id, Terms: m.machine.terms}
+			s := logletreport.State{Loglet: m.id, Terms: m.machine.terms}
 			m.describeOrphan(&s, now)
 			m.tellController(s)
 		}
@@ -67,14 +67,14 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	status := Status{
 		ID: m.id, Backend: m.loglet.Backend, Leader: m.view.Leader, Terms: m.machine.terms, Partitions: len(m.machine.slots),
 		Applied: m.machine.index, AppliedBytes: m.machine.bytes, RetainedBytes: m.machine.bytes - backlog.saved.bytes, Broken: progress.Broken,
-		State: m.tracker.Observe(func() commitstatus.Sample { return m.sample(lead) }),
+		State: m.tracker.Observe(func() commithealth.Sample { return m.sample(lead) }),
 	}
 	m.status.Store(&status)
 }
 
 // sample shows a leader only if the partitions can use one, or if the first entry of its term is still to come.
-func (m *member) sample(lead consensus.Leadership) commitstatus.Sample {
-	s := commitstatus.Sample{
+func (m *member) sample(lead consensus.Leadership) commithealth.Sample {
+	s := commithealth.Sample{
 		Applied: m.machine.gate, Lead: lead, Proposing: m.term != nil && m.term.pipeline.proposing(), Outdated: m.machine.terms < m.loglet.Terms,
 	}
 	unusable := m.view.Leader == metadata.NoLeader && lead.Term <= m.machine.gate.Term
@@ -143,7 +143,7 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
 
 	l := m.loglet
-	s := logletstate.State{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
+	s := logletreport.State{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
 	s.Epochs = m.roster.epochs() // first: a member may restart in between
 	s.Sealed = m.sealed(now)
 	if orphaned {
@@ -167,23 +167,23 @@ func (m *member) reportsBlocked(broker int32) bool {
 
 // sealed returns the partitions that may return to in-sync replicas. It waits briefly for members beyond the majority,
 // which would otherwise have to rejoin the ISR.
-func (m *member) sealed(now time.Time) (sealed []logletstate.Sealed) {
+func (m *member) sealed(now time.Time) (sealed []logletreport.Sealed) {
 	for _, s := range byNumber(m.machine.leaving) {
 		if s.sealed == 0 || len(sealed) == MaxReported {
 			continue
 		}
 		holders, enough, all := m.roster.holders(s.Slot.Number, s.sealed, now)
 		if enough && (all || now.Sub(m.term.sealing[s.Slot.Number]) >= m.cfg.ReportInterval) {
-			sealed = append(sealed, logletstate.Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
+			sealed = append(sealed, logletreport.Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
 		}
 	}
 	return sealed
 }
 
-func (m *member) tellController(s logletstate.State) {
+func (m *member) tellController(s logletreport.State) {
 	spell := m.spell.Load()
 	m.outbox.toController.post(func(ctx context.Context) {
-		if err := m.report(ctx, logletstate.Report{State: &s}); err != nil {
+		if err := m.report(ctx, logletreport.Report{State: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		} else if spell != nil {
 			spell.heard.Store(true)

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -14,13 +14,13 @@ func TestSilentMemberFallsOutOfSyncAndEndsTheLoglet(t *testing.T) {
 	ledBy(t, 1, func(b *broker) {
 		b.followers = []int32{2}
 		b.pass(4 * interval)
-		equal(b, "state", b.state(), logletstate.State{})
+		equal(b, "state", b.state(), logletreport.State{})
 		b.pass(interval)
 		equal(b, "in sync", b.state().InSync, "[2 1]")
 		equal(b, "lag", b.set.Status()[0].Members[2], Lag{Broker: 3, Bytes: -1, Time: 5 * interval, Silent: 5 * interval})
 		b.change(func(l *metadata.Loglet) { l.InSync = []int32{2, 1} })
 		b.pass(b.cfg.MaxLagTime - 5*interval)
-		equal(b, "state", b.state(), logletstate.State{})
+		equal(b, "state", b.state(), logletreport.State{})
 		b.pass(interval)
 		contains(b, b.state().Ending, "broker 3 has been silent")
 	})
@@ -189,7 +189,7 @@ func TestAppendsCauseNoReports(t *testing.T) {
 		b.elect(1)
 		equal(b, "leads", b.state().Leads, true)
 		b.produce(1, "a")
-		equal(b, "state", b.state(), logletstate.State{})
+		equal(b, "state", b.state(), logletreport.State{})
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -32,7 +32,7 @@ type shared struct {
 	witness     *checkquorum.Witness
 }
 
-func (s *shared) report(ctx context.Context, r logletstate.Report) error {
+func (s *shared) report(ctx context.Context, r logletreport.Report) error {
 	r.Broker, r.BrokerEpoch = s.cfg.BrokerID, s.brokerEpoch()
 	return s.controller.ReportLoglets(ctx, r)
 }
@@ -181,8 +181,8 @@ func (s *Set) Flush() {
 }
 
 // Join asks the controller to let partitions join their loglets.
-func (s *Set) Join(ctx context.Context, joins []logletstate.Join) error {
-	return s.report(ctx, logletstate.Report{Joins: joins})
+func (s *Set) Join(ctx context.Context, joins []logletreport.Join) error {
+	return s.report(ctx, logletreport.Report{Joins: joins})
 }
 
 // Hear answers ProgressCall.

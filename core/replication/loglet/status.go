@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -16,7 +16,7 @@ type Status struct {
 	Leader     int32 // metadata.NoLeader if none is known
 	Terms      int32
 	Partitions int
-	State      commitstatus.State
+	State      commithealth.State
 
 	Applied       uint64 // the last index applied
 	AppliedBytes  int64  // in the entries up to it

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/checksum"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 )
 
 // stop is a member's part in stopping a loglet whose members differ. Unlike a member that cannot apply the log, it does
@@ -55,7 +55,7 @@ func (m *member) reviewStopped(due bool, now time.Time) {
 		m.secure()
 	}
 	if due {
-		s := logletstate.State{Loglet: m.id, Terms: m.machine.terms}
+		s := logletreport.State{Loglet: m.id, Terms: m.machine.terms}
 		m.describeOrphan(&s, now)
 		s.Unread, s.Abandoned = !secured, false // not even unclean.leader.election.enable may choose a history
 		m.tellController(s)

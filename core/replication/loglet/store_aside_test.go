@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/quarantine"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -80,7 +80,7 @@ func offsetsAside(t *testing.T, store *quarantine.Store, dir string) (all string
 		t.Errorf("%v are not all entries", files)
 	}
 	for _, e := range entries {
-		page, err := store.Read(e, adminapi.Cursor{})
+		page, err := store.Read(e, adminrpc.Cursor{})
 		must.NoError(t, err)
 		var offsets []int64
 		for b := range record.Split(page.Batches) {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/commithealth"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 )
 
 // Invariant 2.
@@ -79,13 +79,13 @@ func TestPartitionLeavesWithTheHoldersOfItsSeal(t *testing.T) {
 		equal(b, "view", b.view(1), View{Terms: 1, Leader: 1})
 		equal(b, "with one holder", b.state().Sealed, "[]")
 		is(b, b.hear(b.level(3)), nil)
-		equal(b, "with a majority", b.state().Sealed, []logletstate.Sealed{{Topic: theTopic, Slot: 1, Holders: []int32{1, 3}}})
+		equal(b, "with a majority", b.state().Sealed, []logletreport.Sealed{{Topic: theTopic, Slot: 1, Holders: []int32{1, 3}}})
 
 		b.release(1, false)
 		b.beginLeaving(2)
 		is(b, b.hear(b.level(2)), nil)
 		is(b, b.hear(b.level(3)), nil)
-		equal(b, "the next one", b.state().Sealed, []logletstate.Sealed{{Topic: theTopic, Partition: 1, Slot: 2, Holders: []int32{2, 1, 3}}})
+		equal(b, "the next one", b.state().Sealed, []logletreport.Sealed{{Topic: theTopic, Partition: 1, Slot: 2, Holders: []int32{2, 1, 3}}})
 	})
 }
 
@@ -114,16 +114,16 @@ func TestCheckpointAfterASealIsAwaitedToo(t *testing.T) {
 
 func TestAnIdleTermShowsWhetherItCommits(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.cfg.ProveAfter = commitstatus.ProveAfter
+		b.cfg.ProveAfter = commithealth.ProveAfter
 		b.fail("propose", consensus.ErrOverloaded)
 		b.startUnder(1)
-		equal(b, "at first", b.set.Status()[0].State, commitstatus.Committing)
+		equal(b, "at first", b.set.Status()[0].State, commithealth.Committing)
 		b.fence(2, 3) // so that it has no successor
 		b.pass(8 * time.Second)
-		equal(b, "while proposals fail", b.set.Status()[0].State, commitstatus.NoCommits)
+		equal(b, "while proposals fail", b.set.Status()[0].State, commithealth.NoCommits)
 		b.fail("propose", nil)
 		b.pass(2 * interval)
-		equal(b, "afterwards", b.set.Status()[0].State, commitstatus.Committing)
+		equal(b, "afterwards", b.set.Status()[0].State, commithealth.Committing)
 		equal(b, "entries", b.lastIndex(), 2)
 		equal(b, "broken", b.set.Status()[0].Broken, "")
 	})

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
@@ -27,7 +27,7 @@ type warden struct {
 	member *member // only the parts that are safe for concurrent use
 	log    *slog.Logger
 
-	unready  commitstatus.Spell // the member leads without having committed the term's first entry, or without a majority
+	unready  commithealth.Spell // the member leads without having committed the term's first entry, or without a majority
 	attempts int                // to step down, since the last quiet spell
 	failures int                // of those, in a row
 	tried    time.Time          // when the last one ended
@@ -54,7 +54,7 @@ func (w *warden) run(ctx context.Context) {
 		}
 		backend, _ := w.member.feed.process.backend.Get()
 		if backend == nil {
-			w.unready = commitstatus.Spell{}
+			w.unready = commithealth.Spell{}
 			continue
 		}
 		now := time.Now()

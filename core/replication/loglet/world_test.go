@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/quarantine"
 )
@@ -32,7 +32,7 @@ type world struct {
 	offered  []metadata.Offer
 	groups   []StoredGroup
 	spec     consensus.GroupSpec // with which a group was opened last
-	report   logletstate.Report
+	report   logletreport.Report
 	progress Progress
 	stable   uint64 // in the leader's answers
 	calls    int    // of the fakes, at the time callAt
@@ -78,7 +78,7 @@ func (w *world) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (w *world) ReportLoglets(_ context.Context, r logletstate.Report) error {
+func (w *world) ReportLoglets(_ context.Context, r logletreport.Report) error {
 	w.locked(func() { w.report = r })
 	return w.fault("report")
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/replication/mirror/copier"
-	"github.com/quorate/quorate/core/replication/mirror/offsets"
+	"github.com/quorate/quorate/core/replication/mirror/offsetmessages"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 const (
@@ -27,14 +27,14 @@ const (
 // groupCopy is a group on its way to its coordinator.
 type groupCopy struct {
 	status  mirrors.Group
-	offsets offsets.Group
+	offsets offsetmessages.Group
 	err     error
 	// occupied means that it has offsets of its own here, so it may be another application's group with the same name.
 	occupied bool
 }
 
 func newGroupCopy(g *source.Group) *groupCopy {
-	return &groupCopy{status: mirrors.Group{Name: g.Name, Active: g.Active}, offsets: offsets.Group{Name: g.Name, Share: g.Share}, err: g.Err}
+	return &groupCopy{status: mirrors.Group{Name: g.Name, Active: g.Active}, offsets: offsetmessages.Group{Name: g.Name, Share: g.Share}, err: g.Err}
 }
 
 // deliverable returns the groups that have offsets to copy, and have not failed.
@@ -52,7 +52,7 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 		v.fail(errors.New("the controller has just changed; try again"))
 		return nil
 	}
-	reading := offsets.Reading{Source: v.mirror.Source, Term: term, Number: v.readings.Add(1)}
+	reading := offsetmessages.Reading{Source: v.mirror.Source, Term: term, Number: v.readings.Add(1)}
 	theirs, err := v.client.Groups(ctx, v.groups.Match, final)
 	v.fail(err)
 	var all []*groupCopy
@@ -109,7 +109,7 @@ func (v *visit) translate(g *source.Group, reports map[copier.ID]copier.Report) 
 			if commit.Offset > r.End {
 				c.status.State, c.status.Reason = mirrors.Behind, fmt.Sprintf("its offset in %v is %d, and the copy ends at %d", commit.Key, commit.Offset, r.End)
 			}
-			c.offsets.Offsets = append(c.offsets.Offsets, offsets.Offset{
+			c.offsets.Offsets = append(c.offsets.Offsets, offsetmessages.Offset{
 				Topic: t.ID, Partition: commit.Number, Offset: min(commit.Offset, r.End), Metadata: []byte(commit.Metadata),
 			})
 		}
@@ -121,17 +121,17 @@ func (v *visit) translate(g *source.Group, reports map[copier.ID]copier.Report) 
 type (
 	offsetDelivery struct {
 		Index   uint64 // of an image that has the partitions
-		Reading offsets.Reading
-		Groups  []offsets.Group
+		Reading offsetmessages.Reading
+		Groups  []offsetmessages.Group
 	}
 	stored struct {
-		offsets.Outcome
+		offsetmessages.Outcome
 		Error string
 	}
 )
 
 // deliver sets the error or the state of each group.
-func (v *visit) deliver(ctx context.Context, reading offsets.Reading, groups []*groupCopy) {
+func (v *visit) deliver(ctx context.Context, reading offsetmessages.Reading, groups []*groupCopy) {
 	byCoordinator := map[int32][]*groupCopy{}
 	for _, c := range groups {
 		c.err = errors.New("it has no coordinator here; see 'quorate cluster health'")
@@ -150,7 +150,7 @@ func (v *visit) deliver(ctx context.Context, reading offsets.Reading, groups []*
 	calls.Wait()
 }
 
-func (v *visit) deliverTo(ctx context.Context, broker int32, reading offsets.Reading, groups []*groupCopy) {
+func (v *visit) deliverTo(ctx context.Context, broker int32, reading offsetmessages.Reading, groups []*groupCopy) {
 	ctx, cancel := context.WithTimeout(ctx, coordinatorTimeout)
 	defer cancel()
 	d := offsetDelivery{Index: v.cfg.Images.Current().Index, Reading: reading}

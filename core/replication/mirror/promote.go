@@ -8,18 +8,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // promotion makes topics of one mirror writable.
 type promotion struct {
 	*overseer
-	clock   *clock.Cluster
+	clock   *clustertime.Cluster
 	img     *metadata.Image // when it began
 	mirror  metadata.Mirror
 	names   []string

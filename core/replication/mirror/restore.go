@@ -6,10 +6,10 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/mirror/offsets"
+	"github.com/quorate/quorate/core/replication/mirror/offsetmessages"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 // ApplyRestore answers backups.Apply. Even after an empty change, this broker's image is as new as the controller's.
@@ -25,16 +25,16 @@ func (s *Service) RestoreOffsets(ctx context.Context, groups []backups.Group) (m
 	}
 	img, copies := s.cfg.Images.Current(), make([]*groupCopy, len(groups))
 	for i, g := range groups {
-		c := &groupCopy{status: mirrors.Group{Name: g.Name}, offsets: offsets.Group{Name: g.Name, Share: g.Share}}
+		c := &groupCopy{status: mirrors.Group{Name: g.Name}, offsets: offsetmessages.Group{Name: g.Name, Share: g.Share}}
 		for _, o := range g.Offsets {
 			if !img.IsRestoring(o.Topic) || o.Offset < 0 {
 				return nil, protocol.Errorf(protocol.InvalidRequest, "group %s: the offset is negative, or its topic is no longer being restored", g.Name)
 			}
-			c.offsets.Offsets = append(c.offsets.Offsets, offsets.Offset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, Metadata: o.Metadata})
+			c.offsets.Offsets = append(c.offsets.Offsets, offsetmessages.Offset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, Metadata: o.Metadata})
 		}
 		copies[i] = c
 	}
-	(&visit{Service: s}).deliver(ctx, offsets.Reading{Source: metadata.RestoreSource}, copies)
+	(&visit{Service: s}).deliver(ctx, offsetmessages.Reading{Source: metadata.RestoreSource}, copies)
 	for _, c := range copies {
 		if c.err != nil {
 			return nil, protocol.Errorf(protocol.CoordinatorNotAvailable, "group %s: %s", c.status.Name, text(c.err))

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
-	"github.com/quorate/quorate/core/replication/mirror/offsets"
+	"github.com/quorate/quorate/core/replication/mirror/offsetmessages"
 )
 
 // policy returns the settings by which this cluster authorizes requests.
@@ -38,7 +38,7 @@ type Config struct {
 	// Coordinator returns a group's coordinator, or -1. It creates the offsets topic if necessary.
 	Coordinator func(ctx context.Context, group string) int32
 	// CopyOffsets stores offsets with this broker's coordinator.
-	CopyOffsets func(context.Context, offsets.Reading, offsets.Group) (offsets.Outcome, error)
+	CopyOffsets func(context.Context, offsetmessages.Reading, offsetmessages.Group) (offsetmessages.Outcome, error)
 }
 
 // Service is a broker's part in all mirrors. It is safe for concurrent use.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -30,7 +30,7 @@ func wantAside(t *testing.T, m *Manager, want ...string) {
 	entries, err := m.aside.List()
 	var got []string
 	for _, e := range entries {
-		page, readErr := m.aside.Read(e, adminapi.Cursor{})
+		page, readErr := m.aside.Read(e, adminrpc.Cursor{})
 		var offsets []int64
 		for b := range record.Split(page.Batches) {
 			offsets = append(offsets, b.BaseOffset())
@@ -259,7 +259,7 @@ func TestDamagedTopicIDCostsOnlyTheReplica(t *testing.T) {
 		}
 		c.isolate(2, true)
 		c.start(2)
-		if got := c.nodes[2].m.risks.Of(logdir.PartitionID{TopicID: topic}); got != election.Truncated {
+		if got := c.nodes[2].m.risks.Of(partitiondirs.PartitionID{TopicID: topic}); got != election.Truncated {
 			t.Errorf("the empty replica has the loss risk %v", got)
 		}
 		c.isolate(2, false)

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -20,8 +20,8 @@ func TestHighWatermarkSurvivesARestart(t *testing.T) {
 	topic := c.topic("orders", 1, []int32{1})
 	c.mustProduce(c.on(1, topic), AcksAll, "a", "b")
 	c.nodes[1].halt()
-	marks, err := logdir.ReadCheckpoint(disk.OS{}, c.nodes[1].dir)
-	if got := marks[logdir.Key{Topic: "orders", TopicID: topic}]; err != nil || got != 2 {
+	marks, err := partitiondirs.ReadCheckpoint(disk.OS{}, c.nodes[1].dir)
+	if got := marks[partitiondirs.Key{Topic: "orders", TopicID: topic}]; err != nil || got != 2 {
 		t.Errorf("checkpoint says %d, %v; want 2", got, err)
 	}
 	c.fence(1)
@@ -75,7 +75,7 @@ func TestFailedCheckpointIsWrittenAgain(t *testing.T) {
 		}
 		p.must(os.Remove(path))
 		p.must(p.m.checkpoints.write())
-		if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != 1 {
+		if marks, err := partitiondirs.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != 1 {
 			t.Errorf("the checkpoint has %v, %v; want 1", marks, err)
 		}
 	})

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
 // checkpointer keeps the high watermarks and the loss risks on disk up to date.
 type checkpointer struct {
 	cfg        *Config
 	partitions *partitionTable
-	dir        *logdir.Dir
+	dir        *partitiondirs.Dir
 
 	mu      sync.Mutex                          // orders the writes; taken after a partition's mutex
 	written *trie.Map[partitionKey, *Partition] // the partitions in the last checkpoint
@@ -54,7 +54,7 @@ func (c *checkpointer) write() error {
 		return checkpoint.Finish()
 	}
 	c.written = nil // until the write succeeds, the partitions' values are not those on disk
-	marks := make(logdir.HighWatermarks, trie.Len(parts))
+	marks := make(partitiondirs.HighWatermarks, trie.Len(parts))
 	for p := range trie.Values(parts) {
 		p.checkpointed = p.highWatermark.Load()
 		marks[p.dirKey()] = p.checkpointed

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/clustertime"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -25,7 +25,7 @@ type Config struct {
 	// DataDir holds the partitions' directories; log.dirs in Kafka, which may have many.
 	DataDir string
 	// Clock tells the cluster's time, by which records are dated and expire. Nil means the machine's clock.
-	Clock *clock.Cluster
+	Clock *clustertime.Cluster
 	// Log is the base config for logs. Its SegmentBytes, SegmentAge, SegmentJitter,
 	// SegmentIndexBytes, IndexIntervalBytes, LogAppendTime and Sync are ignored: each
 	// topic's configuration supplies them.
@@ -140,12 +140,12 @@ func (c Config) commit() wal.CommitConfig {
 	if c.MaxOpenFiles > 0 {
 		c.Commit.OpenFiles = c.MaxOpenFiles
 	}
-	return logdir.CommitConfig(c.DataDir, c.Commit)
+	return partitiondirs.CommitConfig(c.DataDir, c.Commit)
 }
 
-// DirConfig returns the part of the config that package logdir needs.
-func (c Config) DirConfig() logdir.Config {
-	return logdir.Config{BrokerID: c.BrokerID, DataDir: c.DataDir, FS: c.fs(), Commit: c.commit()}
+// DirConfig returns the part of the config that package partitiondirs needs.
+func (c Config) DirConfig() partitiondirs.Config {
+	return partitiondirs.Config{BrokerID: c.BrokerID, DataDir: c.DataDir, FS: c.fs(), Commit: c.commit()}
 }
 
 // CommitDir returns the directory of the commit log.

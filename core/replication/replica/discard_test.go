@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
@@ -57,7 +57,7 @@ func TestDiscarderLosesNoCommittedRecord(t *testing.T) {
 				}
 				p.must(err)
 				p.wantOffsets(tt.start, tt.mark, tt.end)
-				marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir)
+				marks, err := partitiondirs.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir)
 				if got := marks[p.dirKey()]; err != nil || got > tt.mark {
 					t.Errorf("the high watermark on disk is %d, want at most %d: %v", got, tt.mark, err)
 				}

@@ -6,7 +6,7 @@
 // Read serves the fetches of consumers and followers, and the high watermark is the offset up to
 // which all in-sync replicas (the ISR) have every record. The ISR protocol is behind the interface
 // replication, whose other implementation leaves the partition to package loglet. Package housekeeping
-// does the background work on the logs, and package logdir manages the files under Config.DataDir.
+// does the background work on the logs, and package partitiondirs manages the files under Config.DataDir.
 //
 // Guarantee: if AwaitAcks with acks=-1 returns nil, the record is on the stable storage of every
 // ISR member, at least min.insync.replicas of them. It is never truncated while one of them keeps

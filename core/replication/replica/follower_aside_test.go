@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/quarantine"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -34,7 +34,7 @@ func offsetsAside(t *testing.T, m *Manager, epoch int32) (offsets []int64) {
 	entries, err := m.aside.List()
 	must.NoError(t, err)
 	for _, e := range entries {
-		for at := (&adminapi.Cursor{}); at != nil; {
+		for at := (&adminrpc.Cursor{}); at != nil; {
 			page, err := m.aside.Read(e, *at)
 			must.NoError(t, err)
 			for b := range record.Split(page.Batches) {

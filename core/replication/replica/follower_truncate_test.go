@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -93,7 +93,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			if s.Start != tt.wantStart || s.End != tt.wantEnd || s.HighWatermark != tt.wantEnd {
 				t.Errorf("the follower has [%d, %d) and high watermark %d, want [%d, %d)", s.Start, s.End, s.HighWatermark, tt.wantStart, tt.wantEnd)
 			}
-			marks, err := logdir.ReadCheckpoint(m.cfg.fs(), m.cfg.DataDir)
+			marks, err := partitiondirs.ReadCheckpoint(m.cfg.fs(), m.cfg.DataDir)
 			if got := marks[p.dirKey()]; err != nil || !tt.refused && got > tt.leaderEnd {
 				t.Errorf("the high watermark on disk is %d, the leader's log ends at %d: %v", got, tt.leaderEnd, err)
 			}

@@ -8,46 +8,46 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // FutureTimestamps returns the timestamps that stop retention or compaction in the partitions that this broker leads, by topic
 // and partition. It reads neither a disk nor the object store.
-func (m *Manager) FutureTimestamps() (all []adminapi.FutureTimestamp) {
+func (m *Manager) FutureTimestamps() (all []adminrpc.FutureTimestamp) {
 	for p := range trie.Values(m.partitions.current()) {
 		if found, ok := p.futureTimestamp(); ok {
 			all = append(all, found)
 		}
 	}
-	slices.SortFunc(all, func(a, b adminapi.FutureTimestamp) int {
+	slices.SortFunc(all, func(a, b adminrpc.FutureTimestamp) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return all
 }
 
 // futureTimestamp returns the timestamp at which a leader's retention or compaction has stopped, if there is one.
-func (p *Partition) futureTimestamp() (_ adminapi.FutureTimestamp, ok bool) {
+func (p *Partition) futureTimestamp() (_ adminrpc.FutureTimestamp, ok bool) {
 	l, clock := logOwner{p}.inUse(), p.host.cfg.Clock
 	if l == nil || !l.mine || !clock.Known() {
-		return adminapi.FutureTimestamp{}, false
+		return adminrpc.FutureTimestamp{}, false
 	}
-	describe := func(s log.Stretch, stops adminapi.Chore, age time.Duration) adminapi.FutureTimestamp {
-		return adminapi.FutureTimestamp{
+	describe := func(s log.Stretch, stops adminrpc.Chore, age time.Duration) adminrpc.FutureTimestamp {
+		return adminrpc.FutureTimestamp{
 			Topic: p.topic, Partition: p.key.partition, Start: s.Start, End: s.End, Timestamp: s.Newest, Stops: stops,
 			Until: s.Newest + min(age.Milliseconds(), math.MaxInt64-s.Newest),
 		}
 	}
 	if age := l.settings.retention; l.settings.deletes && age >= 0 {
 		if oldest := p.oldest(); oldest.IsHeldUp(age, clock.Now()) {
-			return describe(oldest, adminapi.Retention, age), true
+			return describe(oldest, adminrpc.Retention, age), true
 		}
 	}
 	if age := l.settings.minCompactionLag; l.settings.compacts && age > 0 {
 		if young, found := p.log.FirstTooYoung(age); found && young.IsHeldUp(age, clock.Now()) {
-			return describe(young, adminapi.Compaction, age), true
+			return describe(young, adminrpc.Compaction, age), true
 		}
 	}
-	return adminapi.FutureTimestamp{}, false
+	return adminrpc.FutureTimestamp{}, false
 }
 
 // oldest returns the records that retention deletes next, in either tier. It is empty if they are not known.

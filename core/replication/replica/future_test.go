@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -15,15 +15,15 @@ func TestFutureTimestamp(t *testing.T) {
 	tiered := []string{"remote.storage.enable", "true", "local.retention.ms", "1", "retention.ms", "200"}
 	for name, tt := range map[string]struct {
 		configs []string
-		stops   adminapi.Chore
+		stops   adminrpc.Chore
 		age     int64
 		start   int64
 		frees   bool
 	}{
-		"plain":           {[]string{"retention.ms", "1"}, adminapi.Retention, 1, 4, false},
-		"compacted":       {[]string{"cleanup.policy", "compact", "min.compaction.lag.ms", "1"}, adminapi.Compaction, 1, 0, false},
-		"tiered":          {tiered, adminapi.Retention, 200, 4, true},
-		"with a copy lag": {append(slices.Clone(tiered), "remote.copy.lag.ms", "1", "remote.copy.lag.bytes", "1000000"), adminapi.Retention, 200, 4, true},
+		"plain":           {[]string{"retention.ms", "1"}, adminrpc.Retention, 1, 4, false},
+		"compacted":       {[]string{"cleanup.policy", "compact", "min.compaction.lag.ms", "1"}, adminrpc.Compaction, 1, 0, false},
+		"tiered":          {tiered, adminrpc.Retention, 200, 4, true},
+		"with a copy lag": {append(slices.Clone(tiered), "remote.copy.lag.ms", "1", "remote.copy.lag.bytes", "1000000"), adminrpc.Retention, 200, 4, true},
 		"kept":            {[]string{"retention.ms", "-1"}, "", 0, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,9 +44,9 @@ func TestFutureTimestamp(t *testing.T) {
 			}
 			c.commit(changes...)
 
-			var want []adminapi.FutureTimestamp
+			var want []adminrpc.FutureTimestamp
 			if tt.stops != "" {
-				want = append(want, adminapi.FutureTimestamp{Topic: "orders", Start: 4, End: 8, Timestamp: future, Stops: tt.stops, Until: future + tt.age})
+				want = append(want, adminrpc.FutureTimestamp{Topic: "orders", Start: 4, End: 8, Timestamp: future, Stops: tt.stops, Until: future + tt.age})
 			}
 			c.await("the report", func() bool { return slices.Equal(c.nodes[1].manager().FutureTimestamps(), want) })
 			p := c.leader(id)
@@ -56,7 +56,7 @@ func TestFutureTimestamp(t *testing.T) {
 			if got := p.State().Start; got != tt.start {
 				t.Errorf("the partition starts at %d, want %d", got, tt.start)
 			}
-			if tt.stops == adminapi.Retention {
+			if tt.stops == adminrpc.Retention {
 				_, err := p.DeleteRecords(t.Context(), 8)
 				c.must(err)
 				c.await("retention to continue", func() bool { return p.State().Start == 12 })

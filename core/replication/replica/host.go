@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/quarantine"
@@ -28,9 +28,9 @@ type host struct {
 	*localBroker
 
 	files       *filecache.Cache
-	dir         *logdir.Dir
+	dir         *partitiondirs.Dir
 	aside       *quarantine.Store
-	risks       *logdir.LossRisks
+	risks       *partitiondirs.LossRisks
 	checkpoints *checkpointer
 	repairs     *Repairs
 	tiers       *tiering.Service // nil without UseTiering

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/sleep"
@@ -31,7 +31,7 @@ type join struct {
 	partitionEpoch int32
 	heldSince      time.Time // zero unless appends are held
 	notBefore      time.Time
-	asked          *logletstate.Join
+	asked          *logletreport.Join
 }
 
 // joiner carries out the joins of the partitions that this broker leads.
@@ -77,7 +77,7 @@ func (js *joins) add(partitions map[*inSyncReplicas]struct{}) {
 }
 
 // advance takes the next step of each join, drops those that are over, and returns the requests for the controller.
-func (js *joins) advance(img *metadata.Image, now time.Time) (asked []logletstate.Join) {
+func (js *joins) advance(img *metadata.Image, now time.Time) (asked []logletreport.Join) {
 	due := slices.Collect(maps.Keys(js.held))
 	if now.Sub(js.polled) >= joinPoll {
 		js.polled, due = now, slices.AppendSeq(due, maps.Keys(js.waiting))
@@ -102,7 +102,7 @@ func (js *joins) advance(img *metadata.Image, now time.Time) (asked []logletstat
 }
 
 // askToJoin reports whether the controller has answered.
-func (jr *joiner) askToJoin(ctx context.Context, asked []logletstate.Join) bool {
+func (jr *joiner) askToJoin(ctx context.Context, asked []logletreport.Join) bool {
 	limited, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
 	err := jr.loglets.Join(limited, asked)
@@ -129,7 +129,7 @@ func (r *inSyncReplicas) advanceJoin(j *join, img *metadata.Image, mayHold bool,
 	switch end, drained := r.drained(l); {
 	case !l.held || j.asked != nil:
 	case drained:
-		j.asked = &logletstate.Join{Topic: r.key.topic, Partition: r.key.partition, PartitionEpoch: l.partitionEpoch, End: end}
+		j.asked = &logletreport.Join{Topic: r.key.topic, Partition: r.key.partition, PartitionEpoch: l.partitionEpoch, End: end}
 	case now.Sub(j.heldSince) > maxDrain:
 		j.heldSince, j.notBefore = time.Time{}, now.Add(drainPause)
 		r.hold(l, false)

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/quarantine"
@@ -16,8 +16,8 @@ import (
 // Replay describes what [ReplayLoglets] writes.
 type Replay struct {
 	// Read passes the batches in the backends' logs to a sink.
-	Read func(logdir.Sink) error
-	// Images name the partitions; see [logdir.Copies].
+	Read func(partitiondirs.Sink) error
+	// Images name the partitions; see [partitiondirs.Copies].
 	Images []*metadata.Image
 }
 
@@ -29,21 +29,21 @@ type Replaced struct {
 	Entry     string `json:"entry"` // see package quarantine
 }
 
-// ReplayLoglets is like [logdir.ReplayCommitLog], and then also writes the batches in the backends' logs. It skips a
+// ReplayLoglets is like [partitiondirs.ReplayCommitLog], and then also writes the batches in the backends' logs. It skips a
 // partition that is damaged, or that the batches do not continue. It may be repeated, and the loglets can still run
 // afterwards.
 func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, error) {
-	if err := logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...); err != nil {
+	if err := partitiondirs.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...); err != nil {
 		return nil, err
 	}
-	copies, err := logdir.Copies(cfg.fs(), cfg.DataDir, replay.Images...)
+	copies, err := partitiondirs.Copies(cfg.fs(), cfg.DataDir, replay.Images...)
 	if err != nil {
 		return nil, err
 	}
-	if err := logdir.SyncCopies(cfg.fs(), cfg.DataDir, copies); err != nil {
+	if err := partitiondirs.SyncCopies(cfg.fs(), cfg.DataDir, copies); err != nil {
 		return nil, err
 	}
-	r := logletReplay{stoppedLogs: newStoppedLogs(cfg, logger), copies: logdir.InUse(copies), open: map[*logdir.Copy]stoppedDiscarder{}}
+	r := logletReplay{stoppedLogs: newStoppedLogs(cfg, logger), copies: partitiondirs.InUse(copies), open: map[*partitiondirs.Copy]stoppedDiscarder{}}
 	err = replay.Read(r.write)
 	for _, d := range r.open {
 		err = errors.Join(err, d.log.Close())
@@ -51,12 +51,12 @@ func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, 
 	if err != nil || len(r.open) == 0 {
 		return r.replaced, err
 	}
-	return r.replaced, logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...) // to forget where the logs ended before
+	return r.replaced, partitiondirs.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...) // to forget where the logs ended before
 }
 
 // RepeatDeletions advances the starts of a stopped broker's logs to offsets before which other replicas have deleted the
 // records. The commit log must have been replayed.
-func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []logdir.Deletion, images ...*metadata.Image) error {
+func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []partitiondirs.Deletion, images ...*metadata.Image) error {
 	if len(deletions) == 0 {
 		return nil
 	}
@@ -74,11 +74,11 @@ func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []logdir.Deletio
 			return fmt.Errorf("delete the records of %s before offset %d: %w", deletion.Name(), deletion.Before, err)
 		}
 	}
-	return logdir.ReplayCommitLog(cfg.DirConfig(), logger, images...) // as in ReplayLoglets
+	return partitiondirs.ReplayCommitLog(cfg.DirConfig(), logger, images...) // as in ReplayLoglets
 }
 
 // repeat deletes records as other replicas have. If the replica has a dispute, those may have had other records at the same offsets.
-func (d stoppedDiscarder) repeat(deletion logdir.Deletion) error {
+func (d stoppedDiscarder) repeat(deletion partitiondirs.Deletion) error {
 	if end := min(deletion.Before, d.log.End()); deletion.Disputed && d.log.Start() < end {
 		const doubt = "other replicas have deleted these offsets, and may have had other records there"
 		if _, err := d.aside.SaveRange(d.origin, d.log, d.log.Start(), end, doubt); err != nil {
@@ -102,7 +102,7 @@ func newStoppedLogs(cfg Config, logger *slog.Logger) stoppedLogs {
 }
 
 // openLog returns the discarder of a copy, whose log the caller must close.
-func (s stoppedLogs) openLog(c *logdir.Copy) (stoppedDiscarder, error) {
+func (s stoppedLogs) openLog(c *partitiondirs.Copy) (stoppedDiscarder, error) {
 	l, err := log.Open(filepath.Join(s.cfg.DataDir, c.Dir), s.cfg.Log, s.log, log.WithTopicID(c.TopicID), log.WithFiles(s.files), log.WithFS(s.cfg.fs()))
 	origin := quarantine.Origin{Topic: c.Topic, TopicID: c.TopicID, Partition: c.Partition}
 	return stoppedDiscarder{log: l, origin: origin, aside: s.aside}, err
@@ -110,13 +110,13 @@ func (s stoppedLogs) openLog(c *logdir.Copy) (stoppedDiscarder, error) {
 
 type logletReplay struct {
 	stoppedLogs
-	copies   map[logdir.PartitionID]*logdir.Copy
-	open     map[*logdir.Copy]stoppedDiscarder
+	copies   map[partitiondirs.PartitionID]*partitiondirs.Copy
+	open     map[*partitiondirs.Copy]stoppedDiscarder
 	replaced []Replaced
 }
 
 func (r *logletReplay) write(topic metadata.UUID, partition int32, batches []byte) error {
-	key := logdir.PartitionID{TopicID: topic, Partition: partition}
+	key := partitiondirs.PartitionID{TopicID: topic, Partition: partition}
 	c := r.copies[key]
 	if c == nil {
 		return nil
@@ -142,7 +142,7 @@ func (r *logletReplay) write(topic metadata.UUID, partition int32, batches []byt
 	return nil
 }
 
-func (r *logletReplay) cut(c *logdir.Copy, from int64) error {
+func (r *logletReplay) cut(c *partitiondirs.Copy, from int64) error {
 	d := r.open[c]
 	end := d.log.End()
 	entry, err := d.cut(from, "the backend's log had other records at these offsets")
@@ -152,7 +152,7 @@ func (r *logletReplay) cut(c *logdir.Copy, from int64) error {
 	return err
 }
 
-func (r *logletReplay) skip(key logdir.PartitionID, why error) {
+func (r *logletReplay) skip(key partitiondirs.PartitionID, why error) {
 	r.log.Warn("cannot complete a partition from its backend's log", "partition", r.copies[key].Name(), "error", why)
 	delete(r.copies, key)
 }

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/quarantine"
 	"github.com/quorate/quorate/test/must"
 )
 
-var stoppedCopy = logdir.Copy{Dir: "orders-0", Topic: "orders", TopicID: metadata.UUID{1}}
+var stoppedCopy = partitiondirs.Copy{Dir: "orders-0", Topic: "orders", TopicID: metadata.UUID{1}}
 
 // stoppedBroker returns the config of a broker that has the records a, b and c of epoch 1 in orders-0, and no checkpoint.
 func stoppedBroker(t *testing.T) Config {
@@ -47,7 +47,7 @@ func TestReplayOnAStoppedBroker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, silent := stoppedBroker(t), slog.New(slog.DiscardHandler)
-			read := func(sink logdir.Sink) error {
+			read := func(sink partitiondirs.Sink) error {
 				for _, b := range tt.batches {
 					must.NoError(t, sink(stoppedCopy.TopicID, 0, b))
 				}
@@ -70,9 +70,9 @@ func TestReplayOnAStoppedBroker(t *testing.T) {
 
 func TestRepeatedDeletionSetsDisputedRecordsAside(t *testing.T) {
 	for disputed, want := range map[bool]int{false: 0, true: 1} {
-		cfg, deletion := stoppedBroker(t), logdir.Deletion{Copy: stoppedCopy, Before: 2}
+		cfg, deletion := stoppedBroker(t), partitiondirs.Deletion{Copy: stoppedCopy, Before: 2}
 		deletion.Disputed = disputed
-		must.NoError(t, RepeatDeletions(cfg, slog.New(slog.DiscardHandler), []logdir.Deletion{deletion}))
+		must.NoError(t, RepeatDeletions(cfg, slog.New(slog.DiscardHandler), []partitiondirs.Deletion{deletion}))
 		entries, err := filepath.Glob(filepath.Join(cfg.DataDir, "*-aside"))
 		must.NoError(t, err)
 		withStoppedLog(t, cfg, func(l *log.Log) {

@@ -5,26 +5,26 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
-// This file describes partitions to package logdir.
+// This file describes partitions to package partitiondirs.
 
-func (k partitionKey) dirID() logdir.PartitionID {
-	return logdir.PartitionID{TopicID: k.topic, Partition: k.partition}
+func (k partitionKey) dirID() partitiondirs.PartitionID {
+	return partitiondirs.PartitionID{TopicID: k.topic, Partition: k.partition}
 }
 
-func (r *localReplica) dirKey() logdir.Key {
-	return logdir.Key{Topic: r.topic, Partition: r.key.partition, TopicID: r.key.topic}
+func (r *localReplica) dirKey() partitiondirs.Key {
+	return partitiondirs.Key{Topic: r.topic, Partition: r.key.partition, TopicID: r.key.topic}
 }
 
-func (r *localReplica) dirLog() logdir.OpenLog {
+func (r *localReplica) dirLog() partitiondirs.OpenLog {
 	l := r.leadership.Load()
-	return logdir.OpenLog{Key: r.dirKey(), Log: r.log, SyncsLazily: l != nil && l.syncsLazily()}
+	return partitiondirs.OpenLog{Key: r.dirKey(), Log: r.log, SyncsLazily: l != nil && l.syncsLazily()}
 }
 
 // allLogs yields the log of every open partition.
-func (t *partitionTable) allLogs(yield func(logdir.OpenLog) bool) {
+func (t *partitionTable) allLogs(yield func(partitiondirs.OpenLog) bool) {
 	for p := range trie.Values(t.current()) {
 		if !yield(p.dirLog()) {
 			return
@@ -32,29 +32,29 @@ func (t *partitionTable) allLogs(yield func(logdir.OpenLog) bool) {
 	}
 }
 
-func dirAssignments(self int32, assigned map[partitionKey]assignment, open partitionMap) map[logdir.PartitionID]logdir.Assignment {
-	out := make(map[logdir.PartitionID]logdir.Assignment, len(assigned))
+func dirAssignments(self int32, assigned map[partitionKey]assignment, open partitionMap) map[partitiondirs.PartitionID]partitiondirs.Assignment {
+	out := make(map[partitiondirs.PartitionID]partitiondirs.Assignment, len(assigned))
 	for key, a := range assigned {
 		_, isOpen := trie.Get(open, key)
-		out[key.dirID()] = logdir.Assignment{Topic: a.topic.Name, Partition: a.part, Open: isOpen, SyncsLazily: leadershipOf(self, a).syncsLazily()}
+		out[key.dirID()] = partitiondirs.Assignment{Topic: a.topic.Name, Partition: a.part, Open: isOpen, SyncsLazily: leadershipOf(self, a).syncsLazily()}
 	}
 	return out
 }
 
-func dirStatuses(self int32, parts []*Partition) iter.Seq[logdir.Status] {
-	return func(yield func(logdir.Status) bool) {
+func dirStatuses(self int32, parts []*Partition) iter.Seq[partitiondirs.Status] {
+	return func(yield func(partitiondirs.Status) bool) {
 		for _, p := range parts {
 			l := p.leadership.Load()
 			inSync := l != nil && !l.onLoglet() && l.leader != metadata.NoLeader && l.inISR(self)
-			if !yield(logdir.Status{ID: p.key.dirID(), Retired: l == nil, InSync: inSync}) {
+			if !yield(partitiondirs.Status{ID: p.key.dirID(), Retired: l == nil, InSync: inSync}) {
 				return
 			}
 		}
 	}
 }
 
-func dirRetired(p *Partition) logdir.Retired {
-	return logdir.Retired{
+func dirRetired(p *Partition) partitiondirs.Retired {
+	return partitiondirs.Retired{
 		Key: p.dirKey(), Log: p.log, Assigned: p.applied.part, Disputed: p.host.risks.Disputed(p.key.dirID()),
 		LastEpoch: p.lastEpoch, HighWatermark: p.highWatermark.Load, Fail: p.fail,
 	}

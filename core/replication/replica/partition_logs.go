@@ -11,20 +11,20 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/pagecache"
 )
 
-// partitionLogs opens and closes the partitions' logs in the directories that package logdir provides, publishes the
+// partitionLogs opens and closes the partitions' logs in the directories that package partitiondirs provides, publishes the
 // result, and owns what the logs share. The callers of open, evict and close hold reconciler.turn.
 type partitionLogs struct {
 	*localBroker
 	partitions *partitionTable
 
-	dir         *logdir.Dir
+	dir         *partitiondirs.Dir
 	files       *filecache.Cache
 	pages       *pagecache.Manager // nil if it is turned off
 	housekeeper *housekeeping.Keeper
@@ -47,7 +47,7 @@ func newPartitionLogs(b *localBroker, partitions *partitionTable, reg prometheus
 	if reg != nil {
 		countFiles(pl.files, reg)
 	}
-	pl.dir = logdir.New(cfg.DirConfig(), partitions.allLogs, pl.housekeeper, b.log, reg)
+	pl.dir = partitiondirs.New(cfg.DirConfig(), partitions.allLogs, pl.housekeeper, b.log, reg)
 	pl.dir.Aside().Leave(b.space.own.Reserved)
 	return pl
 }
@@ -68,7 +68,7 @@ func (pl *partitionLogs) open(h *host, img *metadata.Image, assigned map[partiti
 	if err := pl.openLogs(fresh, assigned); err != nil {
 		return errors.Join(err, closeAll(fresh))
 	}
-	opened := make([]logdir.OpenLog, len(fresh))
+	opened := make([]partitiondirs.OpenLog, len(fresh))
 	for i, p := range fresh {
 		opened[i] = p.dirLog()
 	}
@@ -140,7 +140,7 @@ func closeAll(parts []*Partition) error {
 }
 
 // evict deletes the logs of retired partitions or sets them aside, and publishes the remaining partitions.
-func (pl *partitionLogs) evict(img *metadata.Image, retired []logdir.Retired, remaining partitionMap) {
+func (pl *partitionLogs) evict(img *metadata.Image, retired []partitiondirs.Retired, remaining partitionMap) {
 	gone := pl.dir.Evict(img, retired)
 	pl.partitions.Store(&remaining)
 	if err := pl.dir.RemoveEvicted(gone); err != nil {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
 const (
@@ -118,7 +118,7 @@ func TestKeepStrays(t *testing.T) {
 	c.mustProduce(c.on(1, unknown), AcksAll, "b")
 	c.nodes[1].halt()
 	dir := c.nodes[1].dir
-	if err := logdir.KeepStrays(dir); err != nil {
+	if err := partitiondirs.KeepStrays(dir); err != nil {
 		t.Fatal(err)
 	}
 	c.commit(metadata.RemoveTopicRecord{ID: unknown})

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
 
 // adoptInterval is how often Run checks for this broker's registration. The image that contains it
@@ -126,7 +126,7 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 		return nil, nil
 	}
 	parts := rc.partitions.current()
-	var retired []logdir.Retired
+	var retired []partitiondirs.Retired
 	for _, key := range keys {
 		p, _ := trie.Get(parts, key)
 		parts, removed = trie.Without(parts, key), append(removed, p)

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
+	"github.com/quorate/quorate/core/clustertime"
 )
 
 // Run fetches from leaders, changes ISRs, runs the loglets, checkpoints high watermarks and does the housekeeping until ctx
@@ -40,7 +40,7 @@ func (m *Manager) Run(ctx context.Context) error {
 }
 
 // Clock returns the cluster's time, by which the partitions' records are dated.
-func (m *Manager) Clock() *clock.Cluster { return m.cfg.Clock }
+func (m *Manager) Clock() *clustertime.Cluster { return m.cfg.Clock }
 
 // Ready is closed once the partitions in this registration's first image are open. From
 // then on, this broker can lead.

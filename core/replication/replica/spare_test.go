@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // repairNetwork carries the calls of repairs between the brokers of a cluster.
@@ -128,7 +128,7 @@ func (c *cluster) skipFirst(topic metadata.UUID, ids ...int32) {
 		if err := l.Scrub(0, 1, func(log.Scrubbed) error { return nil }); err != nil {
 			c.t.Fatalf("scrub: %v", err)
 		}
-		c.nodes[id].m.repairs.Repairer.Skip(adminapi.PartitionRange{Topic: "t"})
+		c.nodes[id].m.repairs.Repairer.Skip(adminrpc.PartitionRange{Topic: "t"})
 		c.await("the damage is skipped", func() bool { return !l.NeedsRepair() })
 	}
 }

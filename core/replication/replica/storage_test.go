@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
@@ -215,7 +215,7 @@ func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 			p.write(batchOf("from 1970"))
 			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
 			p.wantOffsets(end, end, end)
-			if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != end {
+			if marks, err := partitiondirs.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != end {
 				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
 			}
 		}

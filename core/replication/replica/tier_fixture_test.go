@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -169,7 +169,7 @@ func (c *tieredCluster) Call(ctx context.Context, broker int32, _, _ string, arg
 // skipLoss waits until broker 1 reports these offsets as lost, and follows its advice.
 func (c *tieredCluster) skipLoss(first, last int64) {
 	c.t.Helper()
-	s, r := c.nodes[1].m.Tiering(), adminapi.PartitionRange{Topic: "orders", First: first, Last: last}
+	s, r := c.nodes[1].m.Tiering(), adminrpc.PartitionRange{Topic: "orders", First: first, Last: last}
 	c.await(r.SkipCommand(), func() bool { return len(s.Status()) > 0 && strings.HasSuffix(s.Status()[0].Err, r.SkipCommand()) })
 	s.Skip(r)
 	c.await("the gap", func() bool { return len(s.Losses("")) == 0 })

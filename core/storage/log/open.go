@@ -63,7 +63,7 @@ func WithPageCache(m *pagecache.Manager) Option { return func(o *options) { o.pa
 // WithFS replaces the operating system's file system, for tests.
 func WithFS(fsys disk.FS) Option { return func(o *options) { o.fsys = fsys } }
 
-// Clock tells the cluster's time. *clock.Cluster implements it.
+// Clock tells the cluster's time. *clustertime.Cluster implements it.
 type Clock interface {
 	// Now dates records and delete horizons.
 	Now() time.Time

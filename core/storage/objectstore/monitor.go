@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -32,7 +32,7 @@ type Monitor struct {
 	store   Store
 	log     *slog.Logger
 	suspect chan struct{}
-	state   atomic.Pointer[adminapi.ObjectStore] // written by Run
+	state   atomic.Pointer[adminrpc.ObjectStore] // written by Run
 	hazard  atomic.Pointer[Hazard]               // likewise
 	written atomic.Pointer[string]               // the name of the latest upload
 
@@ -54,13 +54,13 @@ func NewMonitor(store Store, log *slog.Logger, registry prometheus.Registerer) *
 		failing: metrics.NewGauge(prometheus.GaugeOpts{Name: "quorate_object_store_failing", Help: "1 if the node's latest check of the object store failed."}),
 	}
 	if store != nil {
-		m.state.Store(&adminapi.ObjectStore{})
+		m.state.Store(&adminrpc.ObjectStore{})
 	}
 	return m
 }
 
 // State returns the result of the latest check, or nil if there is no store.
-func (m *Monitor) State() *adminapi.ObjectStore { return m.state.Load() }
+func (m *Monitor) State() *adminrpc.ObjectStore { return m.state.Load() }
 
 // Hazard implements Inspector with the result of the latest check.
 func (m *Monitor) Hazard(context.Context) (_ Hazard, known bool) {
@@ -109,13 +109,13 @@ func (m *Monitor) check(ctx context.Context) (works bool) {
 	switch worked := m.State().Error == ""; {
 	case ctx.Err() != nil:
 	case err != nil:
-		m.state.Store(&adminapi.ObjectStore{Marks: marks, Error: err.Error()})
+		m.state.Store(&adminrpc.ObjectStore{Marks: marks, Error: err.Error()})
 		m.failing.Set(1)
 		if worked {
 			m.log.Error("cannot use the object store; tiered topics keep their new records on disk", "error", err)
 		}
 	default:
-		m.state.Store(&adminapi.ObjectStore{Marks: marks, Hazard: m.hazard.Load().Description})
+		m.state.Store(&adminrpc.ObjectStore{Marks: marks, Hazard: m.hazard.Load().Description})
 		m.failing.Set(0)
 		if !worked {
 			m.log.Info("the object store works again")

@@ -6,13 +6,13 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // OpenCatchment creates an entry into which the commit log can replay a partition's records, and returns its name. The
 // segments will have holes where the earlier records were. Call CloseCatchment after the replay.
 func (s *Store) OpenCatchment(o Origin, reason string) (name string, err error) {
-	return s.build(o, newNote(o, adminapi.Files, reason), func(dir string) error {
+	return s.build(o, newNote(o, adminrpc.Files, reason), func(dir string) error {
 		return disk.WriteFile(s.fs, filepath.Join(dir, logfile.MetadataFile), logfile.EncodeTopicID(o.TopicID), true)
 	})
 }

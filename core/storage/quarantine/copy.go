@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -46,8 +46,8 @@ func (s *Store) SaveRange(o Origin, l Log, from, end int64, reason string) (name
 	if size == 0 {
 		return "", nil
 	}
-	n := newNote(o, adminapi.Records, reason)
-	n.Offsets = &adminapi.Range{Start: max(first, start), End: end}
+	n := newNote(o, adminrpc.Records, reason)
+	n.Offsets = &adminrpc.Range{Start: max(first, start), End: end}
 	return s.create(o, n, func(dir string) error { return s.copyRange(dir, l, first, from, end) })
 }
 
@@ -128,7 +128,7 @@ func (s *Store) SaveFiles(o Origin, reason string, paths ...string) (name string
 	if total == 0 {
 		return "", nil
 	}
-	return s.create(o, newNote(o, adminapi.Files, reason), func(dir string) error { return s.copyFiles(dir, paths) })
+	return s.create(o, newNote(o, adminrpc.Files, reason), func(dir string) error { return s.copyFiles(dir, paths) })
 }
 
 // roomForFiles returns the size of files, or an error if their copies do not fit.

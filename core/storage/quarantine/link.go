@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -30,8 +30,8 @@ func (s *Store) LinkRange(o Origin, l Freezer, from, end, cut int64, reason stri
 		if len(all) == 0 {
 			return nil
 		}
-		n := newNote(o, adminapi.Records, reason)
-		n.Offsets = &adminapi.Range{Start: from, End: end}
+		n := newNote(o, adminrpc.Records, reason)
+		n.Offsets = &adminrpc.Range{Start: from, End: end}
 		if first, err := l.Read(from, end, 1, true); err == nil && len(first) > 0 { // a truncation removes whole batches
 			n.Offsets.Start = max(start, min(from, record.Batch(first).BaseOffset()))
 		}
@@ -79,7 +79,7 @@ func (s *Store) KeepFiles(o Origin, reason string, staying, leaving []string) (n
 	if _, err := s.roomForFiles(staying); err != nil {
 		return "", fmt.Errorf("set aside %s: %w", o, err)
 	}
-	name, linkErr := s.create(o, newNote(o, adminapi.Files, reason), func(dir string) error {
+	name, linkErr := s.create(o, newNote(o, adminrpc.Files, reason), func(dir string) error {
 		for _, path := range leaving {
 			if err := s.link(dir, path); err != nil {
 				return err
@@ -96,7 +96,7 @@ func (s *Store) KeepFiles(o Origin, reason string, staying, leaving []string) (n
 // LinkWithin is KeepFiles for files that are all leaving the directory home, which is on another disk. Their links stay below
 // home, and the entry only refers to them.
 func (s *Store) LinkWithin(home, reason string, paths []string) (err error) {
-	n := newNote(Origin{}, adminapi.Files, reason)
+	n := newNote(Origin{}, adminrpc.Files, reason)
 	n.Name = copyName(Origin{})
 	if n.FilesIn, err = filepath.Abs(home); err != nil {
 		return err
@@ -155,7 +155,7 @@ func (s *Store) removeElsewhere(name string) error {
 // LinkFile is like SaveFiles, but makes a hard link. That needs no space, and also keeps the sectors that the disk cannot
 // read at present. The file must not change afterwards.
 func (s *Store) LinkFile(o Origin, reason, path string) (name string, err error) {
-	return s.create(o, newNote(o, adminapi.Files, reason), func(dir string) error { return s.link(dir, path) })
+	return s.create(o, newNote(o, adminrpc.Files, reason), func(dir string) error { return s.link(dir, path) })
 }
 
 func (s *Store) link(dir, path string) error {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // remeasure is how long List trusts an entry's size. Only an operator changes an entry's files.
@@ -39,7 +39,7 @@ func (s *Store) Exclude(name string) {
 }
 
 // List returns the entries, sorted by name. Even with an error, it returns those that it has found.
-func (s *Store) List() ([]adminapi.Aside, error) {
+func (s *Store) List() ([]adminrpc.Aside, error) {
 	s.mu.Lock()
 	known, measured, inPlace := s.described, s.measured, maps.Clone(s.inPlace)
 	s.mu.Unlock()
@@ -47,8 +47,8 @@ func (s *Store) List() ([]adminapi.Aside, error) {
 		known, measured = nil, time.Now()
 	}
 	names, err := s.candidates()
-	var entries []adminapi.Aside
-	described := map[string]adminapi.Aside{}
+	var entries []adminrpc.Aside
+	described := map[string]adminrpc.Aside{}
 	for _, name := range names {
 		if !inPlace[name] && !isEntry(name) {
 			continue
@@ -92,7 +92,7 @@ func (s *Store) candidates() (names []string, err error) {
 }
 
 // Find returns the entry with a name, which may come from a client. It leaves out the size.
-func (s *Store) Find(name string) (adminapi.Aside, error) {
+func (s *Store) Find(name string) (adminrpc.Aside, error) {
 	s.mu.Lock()
 	inPlace := s.inPlace[name]
 	s.mu.Unlock()
@@ -100,27 +100,27 @@ func (s *Store) Find(name string) (adminapi.Aside, error) {
 	if _, found := slices.BinarySearch(names, name); found && (inPlace || isEntry(name)) {
 		return s.describe(name), nil
 	}
-	return adminapi.Aside{}, errors.Join(fmt.Errorf("%.300q: %w", name, ErrUnknown), err)
+	return adminrpc.Aside{}, errors.Join(fmt.Errorf("%.300q: %w", name, ErrUnknown), err)
 }
 
 // describe falls back on the name for an entry without a note, such as one of an earlier release.
-func (s *Store) describe(name string) adminapi.Aside {
+func (s *Store) describe(name string) adminrpc.Aside {
 	if n, ok := s.readNote(name); ok {
 		return n.Aside
 	}
 	if m := backendPattern.FindStringSubmatch(name); m != nil {
-		e := adminapi.Aside{Name: name, Kind: adminapi.BackendLog, Reason: "a consensus backend's log was replaced"}
+		e := adminrpc.Aside{Name: name, Kind: adminrpc.BackendLog, Reason: "a consensus backend's log was replaced"}
 		e.NoRecords = !s.mayHoldRecords(name)
 		if nanos, err := strconv.ParseInt(m[1], 10, 64); err == nil {
 			e.Time = time.Unix(0, nanos).UTC()
 		}
 		return e
 	}
-	former, e := name, adminapi.Aside{Name: name, Kind: adminapi.Partition, Reason: "the metadata does not assign it to this node"}
+	former, e := name, adminrpc.Aside{Name: name, Kind: adminrpc.Partition, Reason: "the metadata does not assign it to this node"}
 	if m := strayPattern.FindStringSubmatch(name); m != nil {
 		former, e.Reason = m[1], "a restore left it out, its name was needed, or it holds foreign files"
 	} else if m := copyPattern.FindStringSubmatch(name); m != nil {
-		former, e.Kind, e.Reason = m[1], adminapi.Files, "unknown, because its "+logfile.AsideFile+" cannot be read"
+		former, e.Kind, e.Reason = m[1], adminrpc.Files, "unknown, because its "+logfile.AsideFile+" cannot be read"
 	}
 	e.Topic, e.Partition, _ = ParsePartition(former)
 	if id, ok, _ := logfile.ReadTopicID(s.fs, s.path(name)); ok {
@@ -171,7 +171,7 @@ func (s *Store) Detach(name string) (erase func() error, err error) {
 		return nil, err
 	}
 	gone := name
-	if e.Kind == adminapi.Partition {
+	if e.Kind == adminrpc.Partition {
 		gone = copyName(Origin{}) + unfinishedSuffix
 		if err := s.rename(name, gone); err != nil {
 			return nil, fmt.Errorf("remove %s: %w", name, err)

@@ -10,7 +10,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -33,7 +33,7 @@ func TestBackendLogsWithoutRecords(t *testing.T) {
 			t.Errorf("%s: quorate_aside_entries is %d, want %d", file, got, 1-want)
 		}
 		entries, err := store.List()
-		if sum := adminapi.Summarize(entries); err != nil || sum.Entries != 1 || sum.NoRecords != want {
+		if sum := adminrpc.Summarize(entries); err != nil || sum.Entries != 1 || sum.NoRecords != want {
 			t.Errorf("%s: got %+v, %v; want %d without records", file, sum, err, want)
 		}
 	}

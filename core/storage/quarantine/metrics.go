@@ -3,7 +3,7 @@ package quarantine
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 var (
@@ -20,7 +20,7 @@ func (*Store) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (s *Store) Collect(ch chan<- prometheus.Metric) {
 	entries, _ := s.List() // the cluster's health reports the error; here it would fail the whole scrape
-	sum := adminapi.Summarize(entries)
+	sum := adminrpc.Summarize(entries)
 	ch <- prometheus.MustNewConstMetric(entriesDesc, prometheus.GaugeValue, float64(sum.Entries-sum.NoRecords))
 	ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.GaugeValue, float64(sum.Bytes))
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // MovePartition durably renames the directory of a log that is not open, and returns the entry's name. It needs no
 // free space.
 func (s *Store) MovePartition(o Origin, reason string) (name string, err error) {
-	return s.move(o, newNote(o, adminapi.Partition, reason))
+	return s.move(o, newNote(o, adminrpc.Partition, reason))
 }
 
 // Park is like MovePartition for an intact replica, which Parked then offers for use.
 func (s *Store) Park(o Origin, highWatermark int64, reason string) (name string, err error) {
-	n := newNote(o, adminapi.Partition, reason)
+	n := newNote(o, adminrpc.Partition, reason)
 	n.HighWatermark = &highWatermark
 	return s.move(o, n)
 }
@@ -37,7 +37,7 @@ func (s *Store) move(o Origin, n note) (string, error) {
 func (s *Store) moveAs(o Origin, n note) error {
 	dir := s.path(o.String())
 	if e, err := log.ReadExtent(s.fs, dir); err == nil { // the offsets of a damaged log stay unknown
-		n.Offsets = &adminapi.Range{Start: e.Start, End: e.End}
+		n.Offsets = &adminrpc.Range{Start: e.Start, End: e.End}
 	}
 	if err := s.writeNote(dir, n); err != nil {
 		s.log.Warn("cannot record why a partition is set aside", "entry", n.Name, "error", err)
@@ -90,7 +90,7 @@ func (s *Store) eachReplica(f func(Origin, note)) error {
 	}
 	var notes []note
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !isEntry(name) }) {
-		if n, ok := s.readNote(name); ok && n.Kind == adminapi.Partition {
+		if n, ok := s.readNote(name); ok && n.Kind == adminrpc.Partition {
 			notes = append(notes, n)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -16,13 +16,13 @@ import (
 var ErrUnreadable = errors.New("cannot read records")
 
 // Read returns about a megabyte of an entry's intact batches. e comes from Find or List.
-func (s *Store) Read(e adminapi.Aside, at adminapi.Cursor) (page adminapi.Page, err error) {
+func (s *Store) Read(e adminrpc.Aside, at adminrpc.Cursor) (page adminrpc.Page, err error) {
 	dir := s.path(e.Name)
 	bases, err := s.segments(dir)
 	if err != nil {
 		return page, fmt.Errorf("read %s: %w", e.Name, err)
 	}
-	if e.Kind == adminapi.BackendLog || len(bases) == 0 {
+	if e.Kind == adminrpc.BackendLog || len(bases) == 0 {
 		return page, fmt.Errorf("%w: %s holds no segments of a partition", ErrUnreadable, e.Name)
 	}
 	i, _ := slices.BinarySearch(bases, at.Segment)
@@ -37,16 +37,16 @@ func (s *Store) Read(e adminapi.Aside, at adminapi.Cursor) (page adminapi.Page, 
 	next, more, err := s.readSegment(&page, logfile.Name(dir, bases[i], logfile.LogSuffix), at.Position)
 	switch {
 	case err != nil:
-		return adminapi.Page{}, fmt.Errorf("read %s: %w", e.Name, err)
+		return adminrpc.Page{}, fmt.Errorf("read %s: %w", e.Name, err)
 	case more:
-		page.Next = &adminapi.Cursor{Name: e.Name, Segment: bases[i], Position: next}
+		page.Next = &adminrpc.Cursor{Name: e.Name, Segment: bases[i], Position: next}
 	case i+1 < len(bases):
-		page.Next = &adminapi.Cursor{Name: e.Name, Segment: bases[i+1]}
+		page.Next = &adminrpc.Cursor{Name: e.Name, Segment: bases[i+1]}
 	}
 	return page, nil
 }
 
-func (s *Store) readSegment(page *adminapi.Page, path string, from int64) (next int64, more bool, err error) {
+func (s *Store) readSegment(page *adminrpc.Page, path string, from int64) (next int64, more bool, err error) {
 	f, err := s.fs.OpenFile(path, os.O_RDONLY)
 	if err != nil {
 		return 0, false, err

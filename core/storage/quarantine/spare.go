@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // A Spare is a replica that a move has taken away. It is kept until a remaining replica has been checked. That is part
@@ -27,7 +27,7 @@ type Spare struct {
 
 // KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
 func (s *Store) KeepSpare(o Origin, highWatermark int64, leaderEpoch int32) error {
-	n := newNote(o, adminapi.Partition, adminapi.AwaitsCheck)
+	n := newNote(o, adminrpc.Partition, adminrpc.AwaitsCheck)
 	n.Name, n.SpareUpTo, n.SpareEpoch = log.StrayName(o.String()), &highWatermark, leaderEpoch
 	s.mu.Lock()
 	s.arriving = n.Name
@@ -95,7 +95,7 @@ func (s *Store) NoteProgress(name string) {
 
 // Retain durably turns a spare into an ordinary entry, which only an operator removes.
 func (s *Store) Retain(spare Spare, reason string) error {
-	n := newNote(spare.Origin, adminapi.Partition, reason)
+	n := newNote(spare.Origin, adminrpc.Partition, reason)
 	n.Name, n.Offsets = spare.Name, s.describe(spare.Name).Offsets
 	if err := s.writeNote(s.path(n.Name), n); err != nil {
 		return fmt.Errorf("%s cannot be marked to stay: %w", n.Name, err)

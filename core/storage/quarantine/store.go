@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Store is the set-aside data in one data directory. It is safe for concurrent use.
@@ -30,7 +30,7 @@ type Store struct {
 	spareAdded chan struct{}
 
 	mu        sync.Mutex
-	described map[string]adminapi.Aside // the result of the last List; replaced, never changed
+	described map[string]adminrpc.Aside // the result of the last List; replaced, never changed
 	measured  time.Time                 // when the oldest part of described was read
 	inPlace   map[string]bool           // see Include
 	spares    map[string]Spare
@@ -62,7 +62,7 @@ func (o Origin) String() string {
 // note is the content of an entry's logfile.AsideFile. It counts only while the directory has the name in it, so a
 // directory may be renamed without a thought for its note.
 type note struct {
-	adminapi.Aside
+	adminrpc.Aside
 	// HighWatermark is set if the entry is a replica that may be used again.
 	HighWatermark *int64 `json:"high_watermark,omitempty"`
 	// SpareUpTo is the high watermark of a Spare.
@@ -74,7 +74,7 @@ type note struct {
 	FilesIn string `json:"files_in,omitempty"`
 }
 
-func newNote(o Origin, kind adminapi.Kind, reason string) note {
+func newNote(o Origin, kind adminrpc.Kind, reason string) note {
 	n := note{Kind: kind, Topic: o.Topic, Partition: o.Partition, Reason: reason, Time: time.Now().UTC()} //nolint:forbidigo // a date
 	if o.Topic != "" {
 		n.TopicID = hex.EncodeToString(o.TopicID[:])

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -48,7 +48,7 @@ func readAll(t *testing.T, s *Store, name string) (all []byte, skipped int64) {
 	t.Helper()
 	e, err := s.Find(name)
 	must.NoError(t, err)
-	for at := (&adminapi.Cursor{}); at != nil; {
+	for at := (&adminrpc.Cursor{}); at != nil; {
 		page, err := s.Read(e, *at)
 		must.NoError(t, err)
 		all, skipped, at = append(all, page.Batches...), skipped+page.Skipped, page.Next

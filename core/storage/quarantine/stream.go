@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -74,8 +74,8 @@ func (c *collection) entry(o Origin, first int64) (*growingEntry, error) {
 	if e := c.byOrigin[o]; e != nil {
 		return e, nil
 	}
-	e := &growingEntry{origin: o, note: newNote(o, adminapi.Records, c.reason)}
-	e.note.Name, e.note.Offsets = copyName(o), &adminapi.Range{Start: first}
+	e := &growingEntry{origin: o, note: newNote(o, adminrpc.Records, c.reason)}
+	e.note.Name, e.note.Offsets = copyName(o), &adminrpc.Range{Start: first}
 	e.dir = c.store.path(e.note.Name + unfinishedSuffix)
 	e.segment = logfile.Name(e.dir, first, logfile.LogSuffix)
 	c.entries, c.byOrigin[o] = append(c.entries, e), e

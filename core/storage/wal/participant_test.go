@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/protocol/record"
@@ -255,7 +255,7 @@ func TestDiskErrorsArePermanent(t *testing.T) {
 func TestUnusedWriteBuffersAreFreed(t *testing.T) {
 	withMember(t, func(t *testing.T, _ *member) {
 		var all [][]byte
-		for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
+		for b := directbuffer.Buffers.Get(); b != nil; b = directbuffer.Buffers.Get() {
 			all = append(all, b)
 		}
 		if len(all) == 0 {
@@ -264,7 +264,7 @@ func TestUnusedWriteBuffersAreFreed(t *testing.T) {
 		last := all[len(all)-1][:1] // no other test holds a part of its page
 		last[0] = 1
 		for _, b := range all {
-			hugepage.Buffers.Put(b)
+			directbuffer.Buffers.Put(b)
 		}
 		for _, want := range []byte{1, 0} {
 			time.Sleep(trimInterval)

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 // workers tracks the committer's goroutines.
@@ -138,7 +138,7 @@ func runTrims(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			hugepage.Buffers.Trim()
+			directbuffer.Buffers.Trim()
 		}
 	}
 }

@@ -5,7 +5,7 @@
 //
 // The kind fixed is etcd-raft, reduced to what the contract requires; see fixedBackend.
 //
-// The file may be missing, and is read again whenever it matters. STEP is a step of a switch, as metalog.StepOf names it.
+// The file may be missing, and is read again whenever it matters. STEP is a step of a switch, as backendswitch.StepOf names it.
 //
 //	crash        the process exits before its handshake
 //	hang         Start never returns, and the process answers nothing more
@@ -35,7 +35,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
 )
@@ -163,7 +163,7 @@ func (g *group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 // run passes proposals on in order, until the process ends.
 func (g *group) run() {
 	for p := range g.queue {
-		if step := metalog.StepOf(p.data); step != "" {
+		if step := backendswitch.StepOf(p.data); step != "" {
 			g.b.obey(step)
 		}
 		g.fullGroup.Propose(p.term, p.data, p.done)

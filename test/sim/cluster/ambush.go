@@ -6,18 +6,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
-// stepAbort is what metalog.StepOf calls the record that gives a switch up.
+// stepAbort is what backendswitch.StepOf calls the record that gives a switch up.
 const stepAbort = "abort"
 
 var (
 	// steps are the six steps of a switch, and its other ending.
-	steps = []string{metalog.StepPrepare, metalog.StepFreeze, metalog.StepCopy, metalog.StepHandOver, metalog.StepBegin, metalog.StepRetire, stepAbort}
+	steps = []string{backendswitch.StepPrepare, backendswitch.StepFreeze, backendswitch.StepCopy, backendswitch.StepHandOver, backendswitch.StepBegin, backendswitch.StepRetire, stepAbort}
 	// savedSteps are the steps at which a node saves its state.
-	savedSteps = []string{metalog.StepPrepare, metalog.StepBegin, metalog.StepRetire, stepAbort}
+	savedSteps = []string{backendswitch.StepPrepare, backendswitch.StepBegin, backendswitch.StepRetire, stepAbort}
 )
 
 // moment is an instant within a step.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 const (
@@ -107,7 +107,7 @@ func defects(host int) []defect {
 		all = append(all, defect{kind, "", host})
 	}
 	for _, kind := range []defectKind{dies, crashes, hangs, ignores, corrupts, loses, corruptsOne, losesOne} {
-		all = append(all, defect{kind, metalog.StepPrepare, host}, defect{kind, metalog.StepCopy, host})
+		all = append(all, defect{kind, backendswitch.StepPrepare, host}, defect{kind, backendswitch.StepCopy, host})
 	}
 	return all
 }

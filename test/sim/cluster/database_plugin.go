@@ -27,7 +27,7 @@ const (
 )
 
 // databasePlugin runs the SDK's real backend for stores, and does the work of the SDK's server and of the host. It implements
-// metalog.Backend and loglet.Backend. The backend has no directory, so a restart makes it forget that its store has lost entries.
+// backendswitch.Backend and loglet.Backend. The backend has no directory, so a restart makes it forget that its store has lost entries.
 type databasePlugin struct {
 	owner   *process
 	backend consensus.Backend

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
@@ -41,11 +41,11 @@ type place struct {
 	replicaID   uint64
 	members     map[int32]string // an observer's sources
 	first       *backend         // it keeps the configured port
-	state       metalog.State
+	state       backendswitch.State
 	directories map[uint64]*directory // by generation; nil once it is discarded
 }
 
-func (g *generations) load() (metalog.State, joinState) {
+func (g *generations) load() (backendswitch.State, joinState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.state, g.joinState
@@ -65,7 +65,7 @@ func (g *generations) addressLocked(b *backend) string {
 	return address(g.host, b.port).String()
 }
 
-func (g *generations) store(s metalog.State) {
+func (g *generations) store(s backendswitch.State) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.state = s
@@ -79,7 +79,7 @@ func (g *generations) edit(wished *backend) {
 }
 
 // open returns a generation's directory. Only recovery cannot create it.
-func (g *generations) open(generation metalog.Generation, mode consensus.OpenMode) (dir *directory, revived bool) {
+func (g *generations) open(generation backendswitch.Generation, mode consensus.OpenMode) (dir *directory, revived bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	dir, known := g.directories[generation.Number]
@@ -104,7 +104,7 @@ func (g *generations) tidy() {
 	}
 }
 
-func names(s metalog.State, generation uint64) bool {
+func names(s backendswitch.State, generation uint64) bool {
 	return s.Current.Number == generation || s.Next != nil && s.Next.Number == generation || s.Previous != nil && s.Previous.Number == generation
 }
 
@@ -114,21 +114,21 @@ func (p *process) reload() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.reloads++
-	wish := metalog.Wish{Backend: g.wished.name, Address: g.addressLocked(g.wished), Capabilities: capabilities, MaxMembers: maxMembers, Serial: g.reloads}
+	wish := backendswitch.Wish{Backend: g.wished.name, Address: g.addressLocked(g.wished), Capabilities: capabilities, MaxMembers: maxMembers, Serial: g.reloads}
 	if g.wished.defect.on(p.m, isMissing) {
 		wish.Problem = "no such file or directory"
 	}
 	p.wish.Set(&wish)
 }
 
-// Wish implements metalog.Node.
-func (p *process) Wish() (metalog.Wish, <-chan struct{}) {
+// Wish implements backendswitch.Node.
+func (p *process) Wish() (backendswitch.Wish, <-chan struct{}) {
 	wish, changed := p.wish.Get()
 	return *wish, changed
 }
 
-// Launch implements metalog.Node.
-func (p *process) Launch(ctx context.Context, g metalog.Generation, mode consensus.OpenMode) (metalog.Backend, error) {
+// Launch implements backendswitch.Node.
+func (p *process) Launch(ctx context.Context, g backendswitch.Generation, mode consensus.OpenMode) (backendswitch.Backend, error) {
 	m, b := p.m, p.m.c.plan.backend(g.Backend)
 	startup := m.pluginSyncs.delay(m.c.plan.crawl) + m.c.seed.latency(b.startup, m.host, int(g.Number))
 	if b.defect.on(m, hangsAtStart) {
@@ -157,8 +157,8 @@ func (p *process) Launch(ctx context.Context, g metalog.Generation, mode consens
 	return m.c.quorum.launch(p, b, g.Number, dir), nil
 }
 
-// Save implements metalog.Node. A fault may strike before the state is durable, or before the directories are discarded.
-func (p *process) Save(s metalog.State) (err error) {
+// Save implements backendswitch.Node. A fault may strike before the state is durable, or before the directories are discarded.
+func (p *process) Save(s backendswitch.State) (err error) {
 	defer func() { p.unsaved.Store(err != nil) }()
 	m := p.m
 	before, _ := m.stored.load()
@@ -191,14 +191,14 @@ func (p *process) Save(s metalog.State) (err error) {
 	return nil
 }
 
-func stepOfSave(before, after metalog.State) string {
+func stepOfSave(before, after backendswitch.State) string {
 	switch {
 	case after.Next != nil:
-		return metalog.StepPrepare
+		return backendswitch.StepPrepare
 	case after.Previous != nil:
-		return metalog.StepBegin
+		return backendswitch.StepBegin
 	case before.Previous != nil:
-		return metalog.StepRetire
+		return backendswitch.StepRetire
 	case before.Next != nil:
 		return stepAbort
 	default:

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
@@ -54,7 +54,7 @@ func (o operator) admitGuest(ctx context.Context) {
 }
 
 // observe returns what a broker without a replica needs from its node.
-func (p *process) observe(metadata *metalog.Log) *broker.Observer {
+func (p *process) observe(metadata *backendswitch.Log) *broker.Observer {
 	g := p.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -65,9 +65,9 @@ func (p *process) observe(metadata *metalog.Log) *broker.Observer {
 		},
 		Check: func(context.Context, observer.Generation) error { return nil },
 		Start: func(ctx context.Context, current observer.Generation) error {
-			first := metalog.Generation{Number: current.Number, Backend: current.Backend}
+			first := backendswitch.Generation{Number: current.Number, Backend: current.Backend}
 			err := p.record(func() {
-				g.joinState, g.first, g.state = joining, p.m.c.plan.backend(first.Backend), metalog.State{Current: first, Highest: first.Number}
+				g.joinState, g.first, g.state = joining, p.m.c.plan.backend(first.Backend), backendswitch.State{Current: first, Highest: first.Number}
 			})
 			if err != nil {
 				return err

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/membership"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/sleep"
@@ -69,7 +69,7 @@ type process struct {
 	kill      func()          // like SIGKILL
 	unsaved   atomic.Bool     // its last Save failed
 	knowsTime atomic.Bool     // it has learned the cluster's time
-	wish      watched.Value[*metalog.Wish]
+	wish      watched.Value[*backendswitch.Wish]
 	metadata  atomic.Pointer[witness] // nil while it starts
 }
 
@@ -120,14 +120,14 @@ func (m *machine) run(ctx context.Context) {
 }
 
 func (m *machine) exited(err error) {
-	again, restarts := errors.AsType[*bootstrap.RestartError](err)
+	again, restarts := errors.AsType[*nodeidentity.RestartError](err)
 	switch excused := m.spoiled.Load() || m.c.history.excused.Load(); {
 	case excused && restarts:
 		m.fault = again.Fault
 	case excused && errors.Is(err, membership.ErrRemoved) && m.c.plan.mishap.is(mayBeRemoved):
 		clear(m.stored.directories) // the operator moves the metadata log out, as the node's message says
 		m.down.extend(time.Second)
-	case excused && (errors.Is(err, bootstrap.ErrRefused) || m.c.plan.mishap.is(mayExit)):
+	case excused && (errors.Is(err, nodeidentity.ErrRefused) || m.c.plan.mishap.is(mayExit)):
 		m.down.extend(time.Second)
 	case !m.drive.failed.Load():
 		m.down.extend(time.Second)
@@ -216,9 +216,9 @@ func (m *machine) checkLogged(message string) {
 }
 
 // serve runs the broker and its metadata log, which stops last.
-func (p *process) serve(ctx context.Context, n *node.Node, keeper *bootstrap.Keeper, log *slog.Logger) error {
+func (p *process) serve(ctx context.Context, n *node.Node, keeper *nodeidentity.Keeper, log *slog.Logger) error {
 	state, joinState := p.m.stored.load()
-	var current metalog.Backend
+	var current backendswitch.Backend
 	if joinState != observing {
 		mode := consensus.OpenRecover
 		if joinState == joining {
@@ -229,7 +229,7 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *bootstrap.Kee
 			return err
 		}
 	}
-	metadata := metalog.New(metalog.Config{
+	metadata := backendswitch.New(backendswitch.Config{
 		BrokerID: int32(p.m.host), ReplicaID: p.replicaID, Node: p, State: state, Current: current,
 		PrepareTimeout: prepareTimeout, FreezeTimeout: freezeTimeout, RetryPause: retryPause,
 	}, log)

@@ -5,24 +5,24 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/membership"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
-// nodeDir implements bootstrap.Directory and bootstrap.LogPosition.
+// nodeDir implements nodeidentity.Directory and nodeidentity.LogPosition.
 type nodeDir struct{ *process }
 
 // local returns what the disk says about itself. fault is that of the previous process.
-func (n nodeDir) local(fault error) bootstrap.Local {
+func (n nodeDir) local(fault error) nodeidentity.Local {
 	g := n.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.joinState == joined && g.directories[g.state.Current.Number] == nil {
 		fault = errors.New("the metadata log is missing")
 	}
-	return bootstrap.Local{
+	return nodeidentity.Local{
 		Replica: g.replicaID, Observer: g.joinState == observing, Incarnation: g.incarnation,
 		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault, LogPosition: n,
 	}
@@ -48,7 +48,7 @@ func (n nodeDir) Write(position uint64) error {
 
 func (n nodeDir) Found(incarnation string) error {
 	p := n.m.c.plan
-	first := metalog.Generation{Backend: p.backends[0].name}
+	first := backendswitch.Generation{Backend: p.backends[0].name}
 	for id := 1; id <= p.founders; id++ {
 		member := consensus.Member{ReplicaID: uint64(id), BrokerID: int32(id), Address: address(id, peerPort).String(), Role: consensus.Voter}
 		if id == p.learner {
@@ -58,15 +58,15 @@ func (n nodeDir) Found(incarnation string) error {
 	}
 	return n.take(place{
 		joinState: joined, incarnation: incarnation, replicaID: uint64(n.m.host), first: p.backends[0],
-		state: metalog.State{Current: first}, directories: map[uint64]*directory{0: newDirectory(first.Members)},
+		state: backendswitch.State{Current: first}, directories: map[uint64]*directory{0: newDirectory(first.Members)},
 	})
 }
 
 func (n nodeDir) Join(a membership.Admission) error {
 	next := place{joinState: observing, incarnation: a.Generation.Incarnation, replicaID: a.Replica, directories: map[uint64]*directory{}}
 	if !a.Observer {
-		current := metalog.Generation{Number: a.Generation.Number, Backend: a.Generation.Backend}
-		next.joinState, next.first, next.state = joining, n.m.c.plan.backend(current.Backend), metalog.State{Current: current, Highest: current.Number}
+		current := backendswitch.Generation{Number: a.Generation.Number, Backend: a.Generation.Backend}
+		next.joinState, next.first, next.state = joining, n.m.c.plan.backend(current.Backend), backendswitch.State{Current: current, Highest: current.Number}
 	}
 	if g := n.m.stored; g.replicaID != 0 && !n.m.spoiled.Load() {
 		n.m.c.history.violate(goodDisksResume, anyPartition, "%v gives up replica %d", n.m, g.replicaID)

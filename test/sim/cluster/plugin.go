@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
@@ -148,7 +148,7 @@ func (p *plugin) kill(d time.Duration) {
 	p.locked(p.crash)
 }
 
-// Run implements metalog.Backend.
+// Run implements backendswitch.Backend.
 func (p *plugin) Run(ctx context.Context) (err error) {
 	tick := time.NewTimer(0)
 	defer tick.Stop()
@@ -269,9 +269,9 @@ func (p *plugin) stepsOf(data []byte) []string {
 	case p.m.c.plan.upgrade != nil:
 		return append([]string{""}, stepsOfUpgrade(data)...)
 	case p.m.c.plan.moves.planned():
-		return append([]string{metalog.StepOf(data)}, stepsOfMoves(data)...)
+		return append([]string{backendswitch.StepOf(data)}, stepsOfMoves(data)...)
 	}
-	return []string{metalog.StepOf(data)}
+	return []string{backendswitch.StepOf(data)}
 }
 
 // refusal returns why a leader does not append a proposal.

@@ -15,15 +15,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/restoreplan"
-	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/node/metadatarestore"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	replicas "github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/test/sim/shim"
@@ -32,7 +32,7 @@ import (
 // restoreElection is how long a restore waits for a loglet's leader.
 const restoreElection = 2 * time.Second
 
-// restoration is one run of `consensus snapshot restore` on stopped machines. It takes the steps of package offline, which
+// restoration is one run of `consensus snapshot restore` on stopped machines. It takes the steps of package metadatarecovery, which
 // itself needs real files, sockets and plugins. The surveys of the partitions, the decisions and the changes to records are the
 // real ones.
 type restoration struct {
@@ -42,8 +42,8 @@ type restoration struct {
 	history     []int32 // --history
 	file        *metadata.Image
 
-	found []restoreplan.Survey // the disks as they were, once run has compared them
-	plan  *restoreplan.Plan
+	found []metadatarestore.Survey // the disks as they were, once run has compared them
+	plan  *metadatarestore.Plan
 }
 
 // restorer is the command on one machine.
@@ -51,7 +51,7 @@ type restorer struct {
 	*process
 	cfg     replicas.Config
 	log     *slog.Logger
-	own     restoreplan.Survey // without the partitions
+	own     metadatarestore.Survey // without the partitions
 	present *metadata.Image
 	images  []*metadata.Image
 }
@@ -71,7 +71,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 	if r.found, err = surveyAll(all); err != nil {
 		return err
 	}
-	compared, err := restoreplan.Compare(r.found, r.history)
+	compared, err := metadatarestore.Compare(r.found, r.history)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.plan, err = restoreplan.NewPlan(restoreplan.Input{File: saved, Surveys: surveys, History: r.history}); err != nil {
+	if r.plan, err = metadatarestore.NewPlan(metadatarestore.Input{File: saved, Surveys: surveys, History: r.history}); err != nil {
 		return err
 	}
 	if err := onEach(all, func(n *restorer) error { return n.commit(r) }); err != nil {
@@ -128,9 +128,9 @@ func (m *machine) newRestorer(ctx context.Context, onto *backend) (n *restorer, 
 	if err != nil {
 		return nil, err
 	}
-	n.own = restoreplan.Survey{
+	n.own = metadatarestore.Survey{
 		Node: int32(m.host), Replica: g.replicaID, Address: m.cfg.Cluster.Advertise, ReplicaAddress: m.cfg.Consensus.Peer.Advertise,
-		Incarnation: g.incarnation, Applied: applied.Index, AppliedTerm: applied.Term, Clean: logdir.StoppedCleanly(m.drive, dataDir),
+		Incarnation: g.incarnation, Applied: applied.Index, AppliedTerm: applied.Term, Clean: partitiondirs.StoppedCleanly(m.drive, dataDir),
 		Backend: g.state.Current.Backend, Role: m.cfg.Consensus.Role, Configured: onto.name,
 	}
 	return n, n.readPresent()
@@ -139,7 +139,7 @@ func (m *machine) newRestorer(ctx context.Context, onto *backend) (n *restorer, 
 // readPresent reads the machine's metadata from its log, or from its copy if a database has the log.
 func (n *restorer) readPresent() (err error) {
 	kept := n.m.site.kept.Load()
-	at := &restoreplan.Position{Incarnation: n.founding}
+	at := &metadatarestore.Position{Incarnation: n.founding}
 	if n.own.Backend == databaseBackend {
 		n.present, n.own.Copied = kept.image, kept.written
 		at.Term, at.Index = kept.image.Term, kept.image.Index
@@ -166,11 +166,11 @@ func (n *restorer) readPresent() (err error) {
 	return err
 }
 
-func surveyAll(all []*restorer) (surveys []restoreplan.Survey, err error) {
+func surveyAll(all []*restorer) (surveys []metadatarestore.Survey, err error) {
 	for _, n := range all {
 		s := n.own
 		s.Clock = n.m.site.now()
-		if s.Copies, err = logdir.Histories(n.cfg.DirConfig(), n.log, n.images...); err != nil {
+		if s.Copies, err = partitiondirs.Histories(n.cfg.DirConfig(), n.log, n.images...); err != nil {
 			return nil, fmt.Errorf("%v: %w", n.m, err)
 		}
 		n.traceSurvey(s)
@@ -179,7 +179,7 @@ func surveyAll(all []*restorer) (surveys []restoreplan.Survey, err error) {
 	return surveys, nil
 }
 
-func (n *restorer) traceSurvey(s restoreplan.Survey) {
+func (n *restorer) traceSurvey(s metadatarestore.Survey) {
 	t, actor := n.m.c.trace, fmt.Sprint("restore ", s.Node)
 	t.add(actor, anyPartition, "has the metadata %+v, and has applied entry %d of term %d", *s.Log, s.Applied, s.AppliedTerm)
 	for _, c := range s.Copies {
@@ -188,7 +188,7 @@ func (n *restorer) traceSurvey(s restoreplan.Survey) {
 }
 
 // replay completes the partitions from the commit log and from the loglets in the database, as backend.TopicLogs does.
-func (n *restorer) replay(ctx context.Context, compared *restoreplan.Comparison) error {
+func (n *restorer) replay(ctx context.Context, compared *metadatarestore.Comparison) error {
 	filter, err := compared.ReplayFilter(n.own.Node)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (n *restorer) replay(ctx context.Context, compared *restoreplan.Comparison)
 	defer plugin.shutDown()
 	groups = slices.DeleteFunc(groups, func(g loglet.StoredGroup) bool { return plugin.OpenGroup(ctx, loglet.GroupSpec(g.ID)) != nil })
 	deadline := time.Now().Add(restoreElection)
-	read := func(sink logdir.Sink) (failed error) {
+	read := func(sink partitiondirs.Sink) (failed error) {
 		sink = filter(sink)
 		for _, g := range groups {
 			labels := g.Slots(n.images...)
@@ -233,7 +233,7 @@ func (n *restorer) commit(r *restoration) error {
 	if err := replicas.RepeatDeletions(n.cfg, n.log, r.plan.Deletions(id), n.images...); err != nil {
 		return err
 	}
-	if err := logdir.Disown(m.drive, dataDir, id, r.plan.Image); err != nil {
+	if err := partitiondirs.Disown(m.drive, dataDir, id, r.plan.Image); err != nil {
 		return err
 	}
 	report := r.plan.Report(id)
@@ -252,7 +252,7 @@ func (n *restorer) commit(r *restoration) error {
 	m.stored.wished = r.onto
 	m.stored.place = place{
 		joinState: joined, incarnation: r.incarnation, replicaID: n.replicaID, first: r.onto,
-		state:       metalog.State{Current: metalog.Generation{Backend: r.onto.name, Members: r.plan.Members}},
+		state:       backendswitch.State{Current: backendswitch.Generation{Backend: r.onto.name, Members: r.plan.Members}},
 		directories: map[uint64]*directory{0: newDirectory(r.plan.Members)},
 	}
 	return errors.Join(append(errs, m.drive.SyncDir(dataDir))...)

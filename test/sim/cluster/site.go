@@ -12,16 +12,16 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/bootstrap"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/sleep"
 )
 
-// copyPause is the time between two writes of a node's copy of the metadata, as in package localsnapshot.
+// copyPause is the time between two writes of a node's copy of the metadata, as in package recoverysnapshot.
 const copyPause = time.Second
 
 // site is what a machine has in addition in the series of Histories: a database, a clock of its own, and a copy of the metadata.
@@ -92,7 +92,7 @@ func (s *site) runBroker(ctx context.Context, p *process, n *node.Node, replica 
 
 	err := n.RunBroker(ctx, replica)
 	if errors.Is(err, consensus.ErrAheadOfLog) && replica.Describe().OnStore() {
-		return bootstrap.StoreWentBack(databaseBackend, replica.Identity.Applied().Index)
+		return nodeidentity.StoreWentBack(databaseBackend, replica.Identity.Applied().Index)
 	}
 	return err
 }
@@ -125,13 +125,13 @@ func (m *machine) hasCopiedTopics() bool {
 }
 
 // applied returns how far the machine's identity file says that it has applied the metadata log.
-func (m *machine) applied() (bootstrap.Applied, error) {
+func (m *machine) applied() (nodeidentity.Applied, error) {
 	g := m.stored
-	return bootstrap.AppliedIn(m.drive, dataDir, bootstrap.Local{Replica: g.replicaID, Incarnation: g.incarnation, Backend: g.state.Current.Backend})
+	return nodeidentity.AppliedIn(m.drive, dataDir, nodeidentity.Local{Replica: g.replicaID, Incarnation: g.incarnation, Backend: g.state.Current.Backend})
 }
 
 // launchOnDatabase opens the metadata log in the machine's database, once that answers.
-func (p *process) launchOnDatabase(ctx context.Context, g metalog.Generation) (metalog.Backend, error) {
+func (p *process) launchOnDatabase(ctx context.Context, g backendswitch.Generation) (backendswitch.Backend, error) {
 	s := p.m.site
 	spec := consensus.GroupSpec{ID: consensus.Metadata, Mode: consensus.OpenBootstrap, Members: g.Members}
 	if s.bootstrapped == p.founding {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -55,7 +55,7 @@ func (c *cluster) watchDates(ctx context.Context) {
 		return
 	}
 	c.trace.add("plan", anyPartition, "the clock of broker %d is off by %v from %v to %v", s.host, s.offset, s.from, s.to)
-	earliest := c.trace.began.Add(-clock.Tolerance)
+	earliest := c.trace.began.Add(-clustertime.Tolerance)
 	for sleep.For(ctx, time.Second) && !c.servedBlindly.Load() {
 		for _, m := range c.all() {
 			if !m.recovered.Load() || m.spoiled.Load() {

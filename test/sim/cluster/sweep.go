@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -75,7 +75,7 @@ func trialOf(number uint64) trial {
 	}
 	if t.ambush.moment < saving {
 		t.ambush.moment = moment(variant % uint64(saving))
-		t.ambush.skip = r.IntN(1 + map[string]int{metalog.StepPrepare: 1, metalog.StepCopy: 3}[t.ambush.step])
+		t.ambush.skip = r.IntN(1 + map[string]int{backendswitch.StepPrepare: 1, backendswitch.StepCopy: 3}[t.ambush.step])
 		if t.moves() { // there are at least three partitions and two loglets
 			t.ambush.skip = r.IntN(2)
 		}
@@ -101,7 +101,7 @@ func Sweep(ctx context.Context, number uint64, w io.Writer, verbose bool) error 
 	r := t.seed.stream("backends")
 	p.backends[0] = newBackend(r, p.backends[0].name, p.backends[0].port)
 	p.guest = oneOf(r, "", "", "", staysObserver)
-	if p.bad().defect = (defect{corrupts, metalog.StepCopy, 0}); t.defect != nil {
+	if p.bad().defect = (defect{corrupts, backendswitch.StepCopy, 0}); t.defect != nil {
 		p.bad().defect, p.learner = *t.defect, oneOf(r, 0, 1+r.IntN(brokers))
 	}
 	if t.moves() {

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -91,7 +91,7 @@ func (s *switcher) settledOn(m *machine, newest *metadata.Image) error {
 	switch {
 	case w == nil || !m.recovered.Load():
 		return errors.New("does not serve clients")
-	case newest.Switch.Step != metadata.NoSwitch || !reflect.DeepEqual(w.chain.Switch(), metalog.Status{}):
+	case newest.Switch.Step != metadata.NoSwitch || !reflect.DeepEqual(w.chain.Switch(), backendswitch.Status{}):
 		return fmt.Errorf("is still switching: %+v", w.chain.Switch())
 	case joinState == observing && s.plan.guest == staysObserver && len(running) == 0:
 		return nil // the editor checks its image
@@ -112,7 +112,7 @@ func (s *switcher) settledOn(m *machine, newest *metadata.Image) error {
 // explained fails until every broker can tell why the cluster does not switch to the bad backend.
 func (s *switcher) explained(context.Context) error {
 	for _, m := range s.all() {
-		var status metalog.Status
+		var status backendswitch.Status
 		if w := m.process.Load().metadata.Load(); w != nil {
 			status = w.chain.Switch()
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metalog"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
 // takeoverIllnesses can strike a node that has no role but to lead the next backend.
@@ -35,7 +35,7 @@ func Takeovers(ctx context.Context, number uint64, w io.Writer, verbose bool) er
 func switchUntilBegin(ctx context.Context, p *patient) {
 	reached := make(chan struct{})
 	notice := faultKind{"the illness is due", anyMachine, func(*machine, time.Duration) { close(reached) }}
-	p.ambushes.set(ambush{faultKind: notice, point: point{metalog.StepBegin, proposed}})
+	p.ambushes.set(ambush{faultKind: notice, point: point{backendswitch.StepBegin, proposed}})
 	switchBackends(ctx, p, time.Time{})
 	select {
 	case <-reached:

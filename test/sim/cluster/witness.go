@@ -8,15 +8,15 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/metalog"
 )
 
 // witness stands between one broker's process and its chain. It tells the auditor everything that
 // the broker builds its images from, and every image that the broker saves.
 type witness struct {
 	consensus.Client
-	chain *metalog.Log
+	chain *backendswitch.Log
 	m     *machine
 	late  bool // the broker started as an observer, which does not read from its chain
 

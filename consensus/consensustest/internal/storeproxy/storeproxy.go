@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/quorate/quorate/consensus/internal/secret"
+	"github.com/quorate/quorate/consensus/internal/secretoptions"
 )
 
 const hostPattern = `(?:\[[0-9a-fA-F:]+\]|[\w.-]+)`
@@ -39,7 +39,7 @@ func Options(options, schema json.RawMessage, proxy func(target string) string) 
 	if len(options) == 0 {
 		return nil, nil
 	}
-	s := secret.Parse(schema)
+	s := secretoptions.Parse(schema)
 	decoder := json.NewDecoder(bytes.NewReader(s.Resolve(options).Options))
 	decoder.UseNumber()
 	var all any
@@ -59,7 +59,7 @@ func HasAddress(options, schema json.RawMessage) (bool, error) {
 	return found, err
 }
 
-func redirectValue(option string, value any, s secret.Schema, proxy func(string) string) any {
+func redirectValue(option string, value any, s secretoptions.Schema, proxy func(string) string) any {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, item := range value {

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/tlsalert"
+	"github.com/quorate/quorate/consensus/sdk/tlslinger"
 )
 
 // Conn is a connection to or from a peer.
@@ -44,7 +44,7 @@ func (c *Conn) welcome(ctx context.Context, greet Greeter) (serve func(), err er
 	}
 	if c.identity != nil {
 		secured := tls.Server(c.socket, c.identity.server)
-		if err := tlsalert.Handshake(ctx, secured); err != nil {
+		if err := tlslinger.Handshake(ctx, secured); err != nil {
 			return nil, err
 		}
 		c.Conn = secured

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // Call is the name under which a broker sends a Parcel to another's Inbox.
@@ -35,13 +35,13 @@ func (in Inbox) Append(ctx context.Context, parcel Parcel) (*Obstacle, error) {
 	topic, ok := img.TopicByID(parcel.Topic)
 	switch {
 	case !ok:
-		return &Obstacle{Cause: adminapi.LettersNoLeader}, nil
+		return &Obstacle{Cause: adminrpc.LettersNoLeader}, nil
 	case !takesLetters(img, topic.Name): // the sender's metadata may be older
-		return &Obstacle{Cause: adminapi.LettersNotEnabled}, nil
+		return &Obstacle{Cause: adminrpc.LettersNotEnabled}, nil
 	}
 	p, err := in.Replicas.Partition(parcel.Topic, parcel.Partition)
 	if err != nil {
-		return obstacleOf(adminapi.LettersNoLeader, "", err), nil
+		return obstacleOf(adminrpc.LettersNoLeader, "", err), nil
 	}
 	if err := appendDurably(ctx, p, parcel.Batch); err != nil {
 		return obstacleOf(causeOf(err, p), "", err), nil
@@ -60,19 +60,19 @@ func appendDurably(ctx context.Context, p *replica.Partition, batch []byte) erro
 	return p.AwaitAcks(ctx, appended, replica.AcksAll)
 }
 
-func causeOf(err error, p *replica.Partition) adminapi.LetterCause {
+func causeOf(err error, p *replica.Partition) adminrpc.LetterCause {
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.KafkaStorageError:
-		return adminapi.LettersNoLeader
+		return adminrpc.LettersNoLeader
 	case protocol.NotEnoughReplicas, protocol.NotEnoughReplicasAfterAppend, protocol.RequestTimedOut:
 		if p.IsFull() {
-			return adminapi.LettersFull
+			return adminrpc.LettersFull
 		}
-		return adminapi.LettersFewReplicas
+		return adminrpc.LettersFewReplicas
 	case protocol.MessageTooLarge, protocol.RecordListTooLarge:
-		return adminapi.LettersTooLarge
+		return adminrpc.LettersTooLarge
 	default:
-		return adminapi.LettersRefused
+		return adminrpc.LettersRefused
 	}
 }
 

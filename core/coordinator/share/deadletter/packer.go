@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -50,7 +50,7 @@ func (p *packer) pack(now time.Time) (out packed, _ *Obstacle) {
 	for offset, r := range p.offsets {
 		l, err := p.letterFor(reader, offset, r)
 		if err != nil && out.end == 0 {
-			return out, obstacleOf(adminapi.LettersUnreadable, p.source, err)
+			return out, obstacleOf(adminrpc.LettersUnreadable, p.source, err)
 		}
 		if err != nil || batch.Count() > 0 && batch.Len()+l.maxSize() > room {
 			break
@@ -146,5 +146,5 @@ func (p *packer) fit(batch record.Batch, codec record.Codec, offset int64) ([]by
 		}
 	}
 	detail := fmt.Sprintf("the letter for offset %d of partition %d has %d bytes, and the limit is %d", offset, p.due.Partition, len(batch), p.to.maxBytes)
-	return nil, &Obstacle{Cause: adminapi.LettersTooLarge, Topic: p.to.name, Detail: detail}
+	return nil, &Obstacle{Cause: adminrpc.LettersTooLarge, Topic: p.to.name, Detail: detail}
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logratelimit"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -39,7 +39,7 @@ type Config struct {
 	Static metadata.Static
 	Inbox  Inbox
 	Peers  interbroker.Caller
-	Clock  *clock.Cluster // dates the letters; nil means the machine's
+	Clock  *clustertime.Cluster // dates the letters; nil means the machine's
 	// MaxRequestBytes is the size of the largest request that a broker takes from another.
 	MaxRequestBytes int
 	// Leader returns the leader of a partition, or a negative id.
@@ -96,14 +96,14 @@ func (w *Writer) Write(ctx context.Context, due Due) (end int64, obstacle *Obsta
 		// A new leader's image may be older than the setting, and discarding cannot be undone.
 		var err error
 		if img, err = w.latestImage(ctx); err != nil {
-			return 0, obstacleOf(adminapi.LettersUnconfirmed, "", err)
+			return 0, obstacleOf(adminrpc.LettersUnconfirmed, "", err)
 		}
 	}
 	name := topicOf(img, due.Group)
 	source, exists := img.TopicByID(due.Topic)
 	switch {
 	case !exists: // the caller is about to learn that
-		return 0, &Obstacle{Cause: adminapi.LettersUnreadable}
+		return 0, &Obstacle{Cause: adminrpc.LettersUnreadable}
 	case name == "":
 		w.report(due, source.Name, tally{discarded: due.records()})
 		return due.end(), nil
@@ -144,25 +144,25 @@ func (w *Writer) destination(ctx context.Context, name string, partition int32) 
 	img := w.cfg.Inbox.Image()
 	broker := img.BrokerConfig(w.cfg.Self, w.cfg.Static)
 	if prefix, _ := broker.Value(settings.DeadLetterPrefix); !strings.HasPrefix(name, prefix) || settings.IsReservedName(name) {
-		return to, &Obstacle{Cause: adminapi.LettersWrongName, Topic: name, Detail: fmt.Sprintf("it must begin with %.249q", prefix)}
+		return to, &Obstacle{Cause: adminrpc.LettersWrongName, Topic: name, Detail: fmt.Sprintf("it must begin with %.249q", prefix)}
 	}
 	if _, exists := img.Topic(name); !exists && broker.Bool(settings.DeadLetterCreate) {
 		if err := w.cfg.CreateTopic(ctx, name); err != nil {
-			return to, obstacleOf(adminapi.LettersMissing, name, err)
+			return to, obstacleOf(adminrpc.LettersMissing, name, err)
 		}
 		img = w.cfg.Inbox.Image()
 	}
 	topic, exists := img.Topic(name)
 	switch {
 	case !exists || len(topic.Partitions) == 0:
-		return to, &Obstacle{Cause: adminapi.LettersMissing, Topic: name}
+		return to, &Obstacle{Cause: adminrpc.LettersMissing, Topic: name}
 	case !takesLetters(img, name):
-		return to, &Obstacle{Cause: adminapi.LettersNotEnabled, Topic: name}
+		return to, &Obstacle{Cause: adminrpc.LettersNotEnabled, Topic: name}
 	}
 	to = destination{Topic: topic.ID, Partition: partition % int32(len(topic.Partitions)), name: name, config: img.TopicConfig(name, broker)}
 	to.maxBytes = min(to.config.MaxMessageBytes(), w.cfg.MaxRequestBytes/4*3) // a call carries it in base64
 	if to.leader = w.cfg.Leader(to.Key); to.leader < 0 {
-		return to, &Obstacle{Cause: adminapi.LettersNoLeader, Topic: name}
+		return to, &Obstacle{Cause: adminrpc.LettersNoLeader, Topic: name}
 	}
 	return to, nil
 }
@@ -171,7 +171,7 @@ func (w *Writer) destination(ctx context.Context, name string, partition int32) 
 func (w *Writer) writeTo(ctx context.Context, to destination, p *packer) (end int64, _ *Obstacle) {
 	for {
 		end, obstacle := w.writeBatch(ctx, to, p)
-		if obstacle == nil || obstacle.Cause != adminapi.LettersTooLarge || !p.shrink() {
+		if obstacle == nil || obstacle.Cause != adminrpc.LettersTooLarge || !p.shrink() {
 			return end, obstacle
 		}
 	}
@@ -194,7 +194,7 @@ func (w *Writer) writeBatch(ctx context.Context, to destination, p *packer) (end
 // pack builds a batch within the budgets. The caller releases it once it is sent.
 func (w *Writer) pack(ctx context.Context, p *packer) (_ packed, release func(), _ *Obstacle) {
 	if err := w.reading.Acquire(ctx, 1); err != nil {
-		return packed{}, nil, obstacleOf(adminapi.LettersUnreadable, p.source, err)
+		return packed{}, nil, obstacleOf(adminrpc.LettersUnreadable, p.source, err)
 	}
 	defer w.reading.Release(1)
 	out, obstacle := p.pack(w.cfg.Clock.Now())
@@ -203,7 +203,7 @@ func (w *Writer) pack(ctx context.Context, p *packer) (_ packed, release func(),
 	}
 	weight := int64(min(max(len(out.batch), minSendingBytes), sendingBytes))
 	if err := w.sending.Acquire(ctx, weight); err != nil {
-		return packed{}, nil, obstacleOf(adminapi.LettersNoLeader, p.to.name, err)
+		return packed{}, nil, obstacleOf(adminrpc.LettersNoLeader, p.to.name, err)
 	}
 	return out, func() { w.sending.Release(weight) }, nil
 }
@@ -220,7 +220,7 @@ func (w *Writer) send(ctx context.Context, to destination, batch []byte) (obstac
 		_, err = w.cfg.Peers.Call(ctx, to.leader, lane, Call, parcel, &obstacle)
 	}
 	if err != nil {
-		return obstacleOf(adminapi.LettersNoLeader, to.name, err)
+		return obstacleOf(adminrpc.LettersNoLeader, to.name, err)
 	}
 	return obstacle
 }

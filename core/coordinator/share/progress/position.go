@@ -1,6 +1,6 @@
 package progress
 
-import "github.com/quorate/quorate/protocol/adminapi/lag"
+import "github.com/quorate/quorate/protocol/adminrpc/lag"
 
 // Position returns the part of the state that determines the group's lag.
 func (s State) Position() lag.Position {

@@ -3,7 +3,7 @@ package progress
 import (
 	"testing"
 
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 func TestLag(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 )
 
 // Cluster is a running cluster. It is safe for concurrent use.
@@ -81,7 +81,7 @@ func (c *Cluster) ReaderOf(broker int32) *source.Client {
 }
 
 // Ask makes a call once, on a random live broker.
-func Ask[Req, Resp any](ctx context.Context, c *Cluster, call adminapi.Call[Req, Resp], req Req) (resp Resp, err error) {
+func Ask[Req, Resp any](ctx context.Context, c *Cluster, call adminrpc.Call[Req, Resp], req Req) (resp Resp, err error) {
 	live, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.Broker(source.AnyBroker))
 	if err != nil {
 		return resp, err
@@ -93,7 +93,7 @@ func Ask[Req, Resp any](ctx context.Context, c *Cluster, call adminapi.Call[Req,
 }
 
 // Call is Ask with retries.
-func Call[Req, Resp any](ctx context.Context, c *Cluster, call adminapi.Call[Req, Resp], req Req) (Resp, error) {
+func Call[Req, Resp any](ctx context.Context, c *Cluster, call adminrpc.Call[Req, Resp], req Req) (Resp, error) {
 	return Get(ctx, c, func(ctx context.Context) (Resp, error) { return Ask(ctx, c, call, req) })
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // leaderless is a cluster whose broker finds no controller.
@@ -22,7 +22,7 @@ func (leaderless) Request(_ context.Context, _ int32, req kmsg.Request) (kmsg.Re
 	if _, ok := req.(*kmsg.MetadataRequest); ok {
 		return &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}, nil
 	}
-	return adminapi.Response(kerr.NotController.Code, []byte("no answer from a controller")), nil
+	return adminrpc.Response(kerr.NotController.Code, []byte("no answer from a controller")), nil
 }
 
 func TestBackupDoesNotWaitLongForALeader(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 type (
@@ -38,7 +38,7 @@ func IsFinal(err error) bool {
 	_, denied := errors.AsType[*source.DeniedError](err)
 	code, coded := errors.AsType[*kerr.Error](err)
 	refused := coded && !code.Retriable && !errors.Is(err, kerr.FencedLeaderEpoch) && !errors.Is(err, kerr.OffsetOutOfRange)
-	return final || denied || refused || repository.IsFault(err) || errors.Is(err, adminapi.ErrUnsupported) ||
+	return final || denied || refused || repository.IsFault(err) || errors.Is(err, adminrpc.ErrUnsupported) ||
 		errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, repository.ErrLockLapsed)
 }
 

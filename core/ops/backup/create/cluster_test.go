@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/storage/objectstore"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -188,7 +188,7 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 	}
 	name, code := kmsg.NameForKey(req.Key()), int16(0)
 	if call, ok := req.(*kmsg.DescribeLogDirsRequest); ok {
-		name, _ = adminapi.Requested(call)
+		name, _ = adminrpc.Requested(call)
 	}
 	if hook := c.hooks[name]; hook != nil {
 		code = hook()
@@ -200,14 +200,14 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 		}
 		if result, is := map[string]any{string(backups.Inspect): c.directory, string(backups.DescribeCompaction): c.compaction}[name]; is {
 			body, err := json.Marshal(result)
-			return adminapi.Response(code, body), err
+			return adminrpc.Response(code, body), err
 		}
 		var snapshot bytes.Buffer
 		if err := c.img.WriteSnapshot(&snapshot); err != nil || code != 0 {
-			return adminapi.Response(code, nil), err
+			return adminrpc.Response(code, nil), err
 		}
 		body, err := json.Marshal(backups.Cluster{Broker: 1, Snapshot: snapshot.Bytes()})
-		return adminapi.Response(0, body), err
+		return adminrpc.Response(0, body), err
 	case *kmsg.MetadataRequest:
 		return c.metadata(), nil
 	case *kmsg.ListOffsetsRequest:

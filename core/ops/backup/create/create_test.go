@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
 

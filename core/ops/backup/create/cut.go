@@ -14,14 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/source"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 )
 
 // goal is the range of a partition to copy. It is valid only in the leader epoch of from.
@@ -156,7 +156,7 @@ func eachLeader(partitions []source.Partition, f func(broker int32, led []source
 // committed meanwhile.
 func (c *cut) withCommitsHeld(ctx context.Context, f func() error) error {
 	id := rand.Text()
-	tell := func(call adminapi.Call[backups.Held, struct{}]) error {
+	tell := func(call adminrpc.Call[backups.Held, struct{}]) error {
 		return eachLeader(c.internal[settings.TransactionsTopic], func(broker int32, led []source.Partition) error {
 			h := backups.Held{ID: id}
 			for _, p := range led {
@@ -290,7 +290,7 @@ func mayLead(broker int32, img *metadata.Image) bool {
 
 // complete marks a point as complete, and adds the cut's metadata, open transactions and group offsets. The point's
 // partitions must end at the cut.
-func (c *cut) complete(point *repository.Point, clock *clock.Cluster) {
+func (c *cut) complete(point *repository.Point, clock *clustertime.Cluster) {
 	point.Complete, point.Time, point.Metadata = true, clock.Date(c.began).UTC(), c.state.Snapshot
 	point.Ended, point.Static = clock.Date(c.ended).UTC(), c.state.Static
 	access := c.state.Access

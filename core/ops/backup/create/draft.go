@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror"
@@ -28,9 +28,9 @@ const maxCompactedAge = 7 * 24 * time.Hour
 type draft struct {
 	cluster, founding string
 	opts              Options
-	clock             *clock.Cluster    // dates the point, because prune goes by the dates
-	reached           time.Time         // see repository.Point
-	base              *repository.Point // the newest earlier point, or nil
+	clock             *clustertime.Cluster // dates the point, because prune goes by the dates
+	reached           time.Time            // see repository.Point
+	base              *repository.Point    // the newest earlier point, or nil
 	writers           []repository.Writer
 	moved             bool // another cluster has written base
 	unsaved           atomic.Bool
@@ -67,9 +67,9 @@ type partition struct {
 }
 
 func newDraft(state clusterclient.State, opts Options) *draft {
-	d := &draft{cluster: state.Image.ClusterID, founding: state.Image.Founding, opts: opts, clock: clock.New(nil)}
-	d.clock.Learn(clock.Span{Earliest: state.Time, Latest: state.Time})
-	if state.Time.Sub(state.Reached) > clock.Tolerance {
+	d := &draft{cluster: state.Image.ClusterID, founding: state.Image.Founding, opts: opts, clock: clustertime.New(nil)}
+	d.clock.Learn(clustertime.Span{Earliest: state.Time, Latest: state.Time})
+	if state.Time.Sub(state.Reached) > clustertime.Tolerance {
 		d.reached = state.Reached.UTC()
 	}
 	return d

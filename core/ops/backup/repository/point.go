@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/storage/remotelog"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -148,7 +148,7 @@ type Offset struct {
 }
 
 // Gap is a range of offsets that the cluster deleted before any point had them.
-type Gap = adminapi.PartitionRange
+type Gap = adminrpc.PartitionRange
 
 // Topic returns the topic with a name, or nil.
 func (p *Point) Topic(name string) *Topic {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/test/must"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/storage/objectstore"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -46,8 +46,8 @@ type fakeCluster struct {
 	activeGroup string
 	idleGroup   string // has an offset in the topic "other"
 	movedGroups []string
-	space       adminapi.Space
-	spaces      map[int32]adminapi.Space // of the brokers that differ
+	space       adminrpc.Space
+	spaces      map[int32]adminrpc.Space // of the brokers that differ
 	access      *backups.Access          // if it enforces ACLs
 	changes     []backups.Change
 	// hooks run once, before the request or call with their name. A result other than 0 is the error code of a call or a produce.
@@ -180,17 +180,17 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 	defer c.mu.Unlock()
 	switch req := req.(type) {
 	case *kmsg.DescribeLogDirsRequest:
-		name, args := adminapi.Requested(req)
+		name, args := adminrpc.Requested(req)
 		if name == "" {
 			held := kmsg.DescribeLogDirsResponseDirTopic{Topic: req.Topics[0].Topic, Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: c.held}}}
 			return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{{Topics: []kmsg.DescribeLogDirsResponseDirTopic{held}}}}, nil
 		}
 		if code := c.runHook(name); code != 0 {
-			return adminapi.Response(code, nil), nil
+			return adminrpc.Response(code, nil), nil
 		}
 		result, failed := c.call(broker, name, args)
 		body, err := json.Marshal(result)
-		return adminapi.Response(0, body), cmp.Or(failed, err)
+		return adminrpc.Response(0, body), cmp.Or(failed, err)
 	case *kmsg.MetadataRequest:
 		resp := &kmsg.MetadataResponse{ClusterID: new("here"), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
 		for t := range c.img.Topics() {
@@ -250,11 +250,11 @@ func (c *fakeCluster) call(broker int32, name string, args []byte) (any, error) 
 			state.EnforcesACLs, state.Access = true, *c.access
 		}
 		return state, nil
-	case string(adminapi.Describe):
+	case string(adminrpc.Describe):
 		if space, differs := c.spaces[broker]; differs {
-			return adminapi.Report{Broker: broker, Space: space}, nil
+			return adminrpc.Report{Broker: broker, Space: space}, nil
 		}
-		return adminapi.Report{Broker: broker, Space: c.space}, nil
+		return adminrpc.Report{Broker: broker, Space: c.space}, nil
 	case string(backups.Settle):
 		var start backups.Position
 		err := json.Unmarshal(args, &start)

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/storage/remotelog"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -155,11 +155,11 @@ func TestRoomOfEachBroker(t *testing.T) {
 		"empty partitions":             {room: []int64{0}, sizes: []int64{0, 0}, replicas: 1, want: "[]"},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
-			c.spaces = map[int32]adminapi.Space{}
+			c.spaces = map[int32]adminrpc.Space{}
 			for i, room := range tt.room {
 				c.apply(metadata.RegisterBrokerRecord{ID: int32(i + 1), Epoch: int64(i + 2), Rack: fmt.Sprint(i / 2)})
 				if room >= 0 {
-					c.spaces[int32(i+1)] = adminapi.Space{Dir: "/data", Free: room * mib}
+					c.spaces[int32(i+1)] = adminrpc.Space{Dir: "/data", Free: room * mib}
 				}
 			}
 			topic := &Topic{Name: "orders", Replicas: tt.replicas}
@@ -177,10 +177,10 @@ func TestRoomOfEachBroker(t *testing.T) {
 
 func TestRoomDuringARestore(t *testing.T) {
 	const whole, half = "orders 0-4 abcd []", "orders 0-2 ab [] read-only"
-	atFloor := adminapi.Space{Dir: "/data", Free: 1250, Floor: 1000}
+	atFloor := adminrpc.Space{Dir: "/data", Free: 1250, Floor: 1000}
 	withCluster(t, "the disk fills meanwhile", func(t *testing.T, c *fakeCluster) {
 		c.save(c.newPoint("ab cd"))
-		c.space = adminapi.Space{Dir: "/data", Free: 1 << 20}
+		c.space = adminrpc.Space{Dir: "/data", Free: 1 << 20}
 		c.hooks[string(backups.Settle)] = func() int16 { c.space = atFloor; c.space.Free += 100; return 0 }
 		c.hooks["Produce"] = func() int16 { c.space = atFloor; return 0 }
 		_, err := c.run()

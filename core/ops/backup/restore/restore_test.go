@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/repository"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -70,7 +70,7 @@ func TestRefusalsAndFailures(t *testing.T) {
 		{"the controller refuses", func(c *fakeCluster) {
 			c.hooks[string(backups.Apply)] = func() int16 { return kerr.InvalidConfig.Code }
 		}, "", "nothing was changed: INVALID_CONFIG"},
-		{"a full disk", func(c *fakeCluster) { c.space = adminapi.Space{Dir: "/data"} }, "", "make room"},
+		{"a full disk", func(c *fakeCluster) { c.space = adminrpc.Space{Dir: "/data"} }, "", "make room"},
 		{"expired records", func(c *fakeCluster) { c.opts.Settings = settingsOf("retention.ms=99") }, "", "would delete restored records"},
 		{"a running group", func(c *fakeCluster) { c.activeGroup = "billing" }, "", "have members"},
 		{"another running group", func(c *fakeCluster) { c.activeGroup = "other" }, whole, ""},

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
-	"github.com/quorate/quorate/protocol/adminapi"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -139,6 +139,6 @@ func (s *sender) produce(ctx context.Context, data []byte) error {
 	case errors.Is(code, kerr.InvalidRecord): // an earlier attempt arrived late; drop the code, so that a retry reads the end again
 		return errors.New(*answer.ErrorMessage)
 	default:
-		return &adminapi.Refusal{Code: code, Message: *answer.ErrorMessage}
+		return &adminrpc.Refusal{Code: code, Message: *answer.ErrorMessage}
 	}
 }

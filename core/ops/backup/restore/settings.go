@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
-	"github.com/quorate/quorate/protocol/adminapi/backups"
+	"github.com/quorate/quorate/protocol/adminrpc/backups"
 )
 
 // originalDefaults returns the settings of a topic without overrides in the original cluster. If the point lacks that

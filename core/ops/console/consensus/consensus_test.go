@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
-	"github.com/quorate/quorate/core/adminclient/replication"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/impersonation"
@@ -88,7 +88,7 @@ func TestDescribeSwitch(t *testing.T) {
 	if got := describeSwitch(all); got != nil {
 		t.Errorf("while all is quiet: got %+v", got)
 	}
-	all[1].Value.Log.Switch = backendswitch.Status{From: "a", To: "b", Step: "copy", WaitingFor: []int32{3}}
+	all[1].Value.Log.Switch = switchstatus.Status{From: "a", To: "b", Step: "copy", WaitingFor: []int32{3}}
 	if got := describeSwitch(all); got.Waiting != "node 3" || !got.Steps[1].Done || got.Steps[2].Done || !got.Steps[2].Current {
 		t.Errorf("got %+v", got)
 	}
@@ -100,8 +100,8 @@ func TestDescribeSwitch(t *testing.T) {
 
 func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 	all := healthy()
-	view := func(node int, id uint64, term, leader int32, lag int64) replication.Loglet {
-		l := replication.Loglet{ID: id, Leader: leader, Members: []replication.Member{{Broker: 3, LagBytes: lag}, {Broker: 1, InSync: true}, {Broker: 2, InSync: true}}}
+	view := func(node int, id uint64, term, leader int32, lag int64) replicationstatus.Loglet {
+		l := replicationstatus.Loglet{ID: id, Leader: leader, Members: []replicationstatus.Member{{Broker: 3, LagBytes: lag}, {Broker: 1, InSync: true}, {Broker: 2, InSync: true}}}
 		own := &all[node-1].Value.Topics
 		own.Loglets, own.Local = append(own.Loglets, l), append(own.Local, admin.LogletReplica{Loglet: id, Terms: term})
 		return l
@@ -110,11 +110,11 @@ func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 	view(2, 7, 2, 2, 2048)
 	view(3, 7, 2, 2, 1)
 	view(2, 8, 1, 2, 0) // carries only hidden topics
-	rows := describeLoglets(all, nil, replication.Report{Loglets: []replication.Loglet{stale}})
+	rows := describeLoglets(all, nil, replicationstatus.Report{Loglets: []replicationstatus.Loglet{stale}})
 	if want := "[{1 {in sync } } {2 {leader ok} } {3 {out of sync warn} 2 KiB}]"; len(rows) != 1 || rows[0].Term != 2 || fmt.Sprint(rows[0].Replicas) != want {
 		t.Errorf("got %+v, want one with %s", rows, want)
 	}
-	rows = describeLoglets(all, absences{1: {Tone: "bad", Text: "cut off"}}, replication.Report{Loglets: []replication.Loglet{stale}})
+	rows = describeLoglets(all, absences{1: {Tone: "bad", Text: "cut off"}}, replicationstatus.Report{Loglets: []replicationstatus.Loglet{stale}})
 	if got := rows[0].Replicas[0].State; got != (badge{"cut off", "bad"}) {
 		t.Errorf("a member on a silent node: got %+v", got)
 	}
@@ -122,11 +122,11 @@ func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 
 func TestALogThatCommitsNothingIsAProblem(t *testing.T) {
 	all := healthy()
-	all[0].Value.Log.Logs = commitstatus.Logs{Metadata: commitstatus.NoCommits, Loglets: map[uint64]commitstatus.State{2: commitstatus.NoCommits}}
+	all[0].Value.Log.Logs = commithealth.Logs{Metadata: commithealth.NoCommits, Loglets: map[uint64]commithealth.State{2: commithealth.NoCommits}}
 	if got := describeLog(all, nil, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
 		t.Errorf("the metadata log: got %+v", got)
 	}
-	if got := describeLoglets(all, nil, replication.Report{Loglets: []replication.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
+	if got := describeLoglets(all, nil, replicationstatus.Report{Loglets: []replicationstatus.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
 		t.Errorf("the loglet: got %+v", got)
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/adminclient/backendswitch"
+	"github.com/quorate/quorate/core/adminclient/switchstatus"
 )
 
 // switchView is a switch of backends that is running or has been asked for.
 type switchView struct {
-	backendswitch.Status
+	switchstatus.Status
 	Steps   []stepView
 	Waiting string // the nodes that the step waits for
 	Asked   string // which nodes ask for which backend, if no step is running
@@ -34,11 +34,11 @@ func describeSwitch(all nodes) *switchView {
 	if !v.Open() {
 		return nil
 	}
-	for i, step := range backendswitch.Steps {
+	for i, step := range switchstatus.Steps {
 		v.Steps = append(v.Steps, stepView{Name: step.Name, Meaning: step.Meaning, Done: i+1 < v.StepNumber(), Current: i+1 == v.StepNumber()})
 	}
 	if len(v.WaitingFor) > 0 {
-		v.Waiting = backendswitch.Nodes(v.WaitingFor)
+		v.Waiting = switchstatus.Nodes(v.WaitingFor)
 	}
 	if v.Step == "" {
 		var wished []string

@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/adminclient/records"
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/impersonation"
 )
@@ -89,7 +89,7 @@ type Config struct {
 	// Address is the admin listener's. It keeps the cookies of nodes on one host apart.
 	Address string
 	// Clock tells the cluster's time. Nil means the machine's clock.
-	Clock *clock.Cluster
+	Clock *clustertime.Cluster
 
 	Gate Gate
 	// Client returns a Kafka client whose requests are authorized as those of who.

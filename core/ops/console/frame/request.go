@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/adminclient/records"
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/timeseries"
@@ -89,7 +89,7 @@ func (r *Request) Local() *kgo.Broker { return r.Kafka.SeedBrokers()[0] }
 func (r *Request) Node() int32 { return r.console.cfg.Node }
 
 // Clock tells the cluster's time. This node's own clock may be wrong, so it must not date or select records.
-func (r *Request) Clock() *clock.Cluster { return r.console.cfg.Clock }
+func (r *Request) Clock() *clustertime.Cluster { return r.console.cfg.Clock }
 
 // Metadata returns this node's metadata and settings, which have not passed the ACLs. They serve to foresee a refusal,
 // to identify a subject and to tell what cannot be asked. A page shows nothing else from them.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminapi/lag"
+	"github.com/quorate/quorate/protocol/adminrpc/lag"
 )
 
 // listedTopics is how many of a group's topics its row names.

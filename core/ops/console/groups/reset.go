@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/offsetreset"
+	"github.com/quorate/quorate/core/adminclient/resetsummary"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 )
@@ -28,7 +28,7 @@ type resetPage struct {
 	Plan    string // what the button applies
 	Action  string // the address of the preview
 	Effect  string
-	Mirrors offsetreset.Mirroring
+	Mirrors resetsummary.Mirroring
 	Clamped int64
 }
 
@@ -123,7 +123,7 @@ func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]adminclient.R
 
 // about names what the preview of a plan says. The ends of the partitions are not part of it, so producers may continue.
 func (p *resetPage) about(ctx context.Context, r *frame.Request, plan []adminclient.ResetOffset) (refusal, err error) {
-	if p.Mirrors, err = offsetreset.AskMirrors(ctx, r.Kafka, p.Group, plan); err != nil {
+	if p.Mirrors, err = resetsummary.AskMirrors(ctx, r.Kafka, p.Group, plan); err != nil {
 		return nil, err
 	}
 	// A mirror moves the offsets that it copies every few seconds, so a preview that relied on them could never be applied.
@@ -170,7 +170,7 @@ func (p *resetPage) preview(ctx context.Context, r *frame.Request) error {
 			p.Clamped++
 		}
 	}
-	p.Effect = offsetreset.Count(ctx, r.Kafka, r.Decoder(), plan).Words(frame.Plural)
+	p.Effect = resetsummary.Count(ctx, r.Kafka, r.Decoder(), plan).Words(frame.Plural)
 	p.Action = r.Self()
 	p.Plan = formatPlan(plan)
 	p.Preview = frame.NewTable(r, plan, frame.TableSpec[adminclient.ResetOffset]{Noun: "partition", Columns: []frame.Column[adminclient.ResetOffset]{

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminapi/mirrors"
+	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
 //go:embed templates

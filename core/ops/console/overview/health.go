@@ -8,10 +8,10 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/health"
-	"github.com/quorate/quorate/core/cluster/commitstatus"
+	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // shownProblems is how many problems of one rule the page lists.
@@ -175,7 +175,7 @@ func inWords(report health.Report, whole bool) verdict {
 	switch {
 	case isCutOff(report):
 		v.Tone, v.Title, v.Text = "bad", "This node is cut off", "The rest of the cluster may be working. The figures below may be out of date; open the console of another node."
-	case failed["metadata-leader"] && report.Logs.Metadata == commitstatus.NoCommits:
+	case failed["metadata-leader"] && report.Logs.Metadata == commithealth.NoCommits:
 		v.Tone, v.Title, v.Text = "bad", "The metadata log commits nothing", "It elects leaders, but topics and their leaders cannot change. The figures below may be out of date."
 	case failed["metadata-leader"]:
 		v.Tone, v.Title, v.Text = "bad", "The cluster has no leader", "No leader can be elected for a partition until a majority of the voters is back. The figures below may be out of date."
@@ -207,7 +207,7 @@ func (v *verdict) warnOfDisks(brokers []broker) {
 	for _, b := range brokers {
 		switch {
 		case b.Used() < fullDisk:
-		case slices.ContainsFunc(v.report.Storage, func(r adminapi.Report) bool { return r.Broker == b.ID && r.Space.Low() }):
+		case slices.ContainsFunc(v.report.Storage, func(r adminrpc.Report) bool { return r.Broker == b.ID && r.Space.Low() }):
 		case len(full.Problems) == shownProblems:
 			full.More++
 		default:

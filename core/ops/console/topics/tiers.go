@@ -8,13 +8,13 @@ import (
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // tiers says where a topic's records are. It has no partitions unless the topic is tiered.
 type tiers struct {
-	adminapi.Tiering
-	Of map[int32]*adminapi.TieredPartition
+	adminrpc.Tiering
+	Of map[int32]*adminrpc.TieredPartition
 }
 
 var tierColumns = []frame.Column[partition]{{Title: "Remote size", Numeric: true, Class: "wide"}, {Title: "Not uploaded", Numeric: true, Class: "wide"}}
@@ -40,7 +40,7 @@ func tiersPart(r *frame.Request, name string, partitions []kmsg.MetadataResponse
 		if len(list) == 0 {
 			return nil // the topic may not be tiered, and the other parts report a silent leader
 		}
-		*into = tiers{adminapi.SumTiered(list), map[int32]*adminapi.TieredPartition{}}
+		*into = tiers{adminrpc.SumTiered(list), map[int32]*adminrpc.TieredPartition{}}
 		for _, p := range list {
 			into.Of[p.Partition] = &p
 		}

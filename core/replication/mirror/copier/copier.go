@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/log"
@@ -54,7 +54,7 @@ type Config struct {
 	Images     Images
 	Logs       Logs
 	Controller Controller
-	Clock      *clock.Cluster // nil means the machine's
+	Clock      *clustertime.Cluster // nil means the machine's
 }
 
 // Copier copies for all mirrors. It is a prometheus.Collector.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
@@ -28,7 +28,7 @@ type task struct {
 type partition struct {
 	task
 	meter *meter
-	clock *clock.Cluster
+	clock *clustertime.Cluster
 	log   Log // nil until it is open
 
 	recorded metadata.MirrorPosition

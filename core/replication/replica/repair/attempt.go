@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 // An attempt is one try to repair one replica.
 type attempt struct {
 	*shared
-	skips    []adminapi.PartitionRange
+	skips    []adminrpc.PartitionRange
 	spares   []holder
 	previous outcome
 
@@ -99,7 +99,7 @@ func (a *attempt) resign(ctx context.Context, own Replica, damage []log.Damage) 
 // skip implements log.RepairPolicy.Skip. It agrees only if the operator has named all the offsets, and every replica has
 // answered.
 func (a *attempt) skip(from, to int64) bool {
-	return a.others.inconclusive == nil && slices.ContainsFunc(a.skips, func(r adminapi.PartitionRange) bool { return r.First <= from && to-1 <= r.Last })
+	return a.others.inconclusive == nil && slices.ContainsFunc(a.skips, func(r adminrpc.PartitionRange) bool { return r.First <= from && to-1 <= r.Last })
 }
 
 // beforeSkip implements log.RepairPolicy.BeforeSkip.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
@@ -144,7 +144,7 @@ func TestSkippingMixesOnlyTheNamedOffsets(t *testing.T) {
 		nodes[0].rotBatches(0)
 		nodes[0].scrub()
 		for _, n := range nodes {
-			n.Repairer.Skip(adminapi.PartitionRange{Topic: "t", First: 3, Last: 3})
+			n.Repairer.Skip(adminrpc.PartitionRange{Topic: "t", First: 3, Last: 3})
 			time.Sleep(time.Minute)
 			nodes[0].wantKeys("a c d")
 		}
@@ -161,7 +161,7 @@ func TestAnOperatorMayAcceptAMix(t *testing.T) {
 		nodes[0].rotBatches(1)
 		nodes[0].scrub()
 		nodes[0].wantAfter(time.Minute, "1-1 waiting")
-		nodes[0].Repairer.Skip(adminapi.PartitionRange{Topic: "t", First: 1, Last: 1})
+		nodes[0].Repairer.Skip(adminrpc.PartitionRange{Topic: "t", First: 1, Last: 1})
 		nodes[0].wantAfter(time.Minute)
 		nodes[0].wantKeys("a b c d")
 	})
@@ -191,7 +191,7 @@ func TestASkipOutlastsCompaction(t *testing.T) {
 		}
 		n := nodes[0]
 		n.scrub()
-		n.Repairer.Skip(adminapi.PartitionRange{Topic: "t", First: 2, Last: 2})
+		n.Repairer.Skip(adminrpc.PartitionRange{Topic: "t", First: 2, Last: 2})
 		n.wantAfter(time.Minute)
 		must.NoError(t, n.log.Reconfigure(log.DefaultConfig())) // one segment, which does not end with the skip
 		n.compact(5)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 type metrics struct {
@@ -32,12 +32,12 @@ func newMetrics() metrics {
 
 func (m metrics) register(reg prometheus.Registerer, r *Repairer) {
 	reg.MustRegister(m.damaged, m.repaired, m.fetched, m.skipped, m.scrubbed, m.passed)
-	for _, state := range []adminapi.DamageState{adminapi.Repairing, adminapi.Waiting, adminapi.NoCopy} {
+	for _, state := range []adminrpc.DamageState{adminrpc.Repairing, adminrpc.Waiting, adminrpc.NoCopy} {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "quorate_log_damaged_ranges", Help: "Ranges of offsets that local replicas cannot read.",
 			ConstLabels: prometheus.Labels{"state": string(state)},
 		}, func() float64 {
-			return float64(len(slices.DeleteFunc(r.List(""), func(d adminapi.Damage) bool { return d.State != state })))
+			return float64(len(slices.DeleteFunc(r.List(""), func(d adminrpc.Damage) bool { return d.State != state })))
 		}))
 	}
 }

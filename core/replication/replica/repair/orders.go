@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -36,15 +36,15 @@ type Orders struct {
 }
 
 type order struct {
-	adminapi.ScrubOrder
+	adminrpc.ScrubOrder
 
 	// Guarded by Orders.mu. Done means only that the reading has ended.
-	adminapi.Scrub
+	adminrpc.Scrub
 	asked time.Time
 }
 
 // Start begins a scrub. The error is a *protocol.Error.
-func (q *Orders) Start(what adminapi.ScrubOrder) (adminapi.Scrub, error) {
+func (q *Orders) Start(what adminrpc.ScrubOrder) (adminrpc.Scrub, error) {
 	o := &order{ScrubOrder: what, asked: time.Now()}
 	for _, own := range q.replicasOf(what) {
 		o.Replicas++
@@ -53,7 +53,7 @@ func (q *Orders) Start(what adminapi.ScrubOrder) (adminapi.Scrub, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.running == maxRunning {
-		return adminapi.Scrub{}, protocol.Errorf(protocol.PolicyViolation, "%d scrubs are already running; wait until one has ended", maxRunning)
+		return adminrpc.Scrub{}, protocol.Errorf(protocol.PolicyViolation, "%d scrubs are already running; wait until one has ended", maxRunning)
 	}
 	if len(q.orders) == maxOrders {
 		i := slices.IndexFunc(q.orders, func(o *order) bool { return o.Done })
@@ -65,7 +65,7 @@ func (q *Orders) Start(what adminapi.ScrubOrder) (adminapi.Scrub, error) {
 	return o.Scrub, nil
 }
 
-func (q *Orders) replicasOf(what adminapi.ScrubOrder) (replicas []Replica) {
+func (q *Orders) replicasOf(what adminrpc.ScrubOrder) (replicas []Replica) {
 	for _, id := range slices.SortedFunc(q.broker.IDs(), ID.compare) {
 		if own, ok := q.broker.Replica(id); ok && what.Covers(own.Topic, id.Partition) {
 			replicas = append(replicas, own)
@@ -75,17 +75,17 @@ func (q *Orders) replicasOf(what adminapi.ScrubOrder) (replicas []Replica) {
 }
 
 // Describe returns the progress of a scrub, and what has become of the damage. The error is a *protocol.Error.
-func (q *Orders) Describe(id int64) (adminapi.Scrub, error) {
+func (q *Orders) Describe(id int64) (adminrpc.Scrub, error) {
 	o, ok := q.attend(id)
 	if !ok {
-		return adminapi.Scrub{}, protocol.Errorf(protocol.InvalidRequest, "scrub %d is unknown, perhaps because the broker has restarted; start another", id)
+		return adminrpc.Scrub{}, protocol.Errorf(protocol.InvalidRequest, "scrub %d is unknown, perhaps because the broker has restarted; start another", id)
 	}
 	s, left := o.Scrub, q.repairer.List(o.Topic)
-	s.Done = s.Done && !slices.ContainsFunc(left, func(d adminapi.Damage) bool { return d.State == adminapi.Repairing })
-	s.Unrepaired, s.Damage = len(left), slices.Clone(left[:min(len(left), adminapi.MaxRanges)])
+	s.Done = s.Done && !slices.ContainsFunc(left, func(d adminrpc.Damage) bool { return d.State == adminrpc.Repairing })
+	s.Unrepaired, s.Damage = len(left), slices.Clone(left[:min(len(left), adminrpc.MaxRanges)])
 	for _, found := range o.Damage {
-		if !slices.ContainsFunc(left, func(d adminapi.Damage) bool { return d.Overlaps(found.PartitionRange) }) {
-			found.State = adminapi.Repaired
+		if !slices.ContainsFunc(left, func(d adminrpc.Damage) bool { return d.Overlaps(found.PartitionRange) }) {
+			found.State = adminrpc.Repaired
 			s.Damage = append(s.Damage, found)
 		}
 	}
@@ -150,7 +150,7 @@ func (q *Orders) note(o *order, own Replica, step log.Scrubbed) error {
 	o.BytesRead += step.Bytes
 	if step.Damage != nil {
 		o.Found++
-		if o.Found <= adminapi.MaxRanges {
+		if o.Found <= adminrpc.MaxRanges {
 			o.Damage = append(o.Damage, q.describe(own, *step.Damage))
 		}
 	}

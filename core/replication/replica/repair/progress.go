@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // progressFile holds a progress as JSON. It only says what to read, so it needs no checksum and may be lost.
@@ -53,7 +53,7 @@ func (s *scrubber) saveIfDue(stopping bool) {
 	s.now.Damage = nil
 	for _, own := range s.repairer.damaged() {
 		for _, d := range own.Log.Damage() {
-			if len(s.now.Damage) < adminapi.MaxRanges {
+			if len(s.now.Damage) < adminrpc.MaxRanges {
 				s.now.Damage = append(s.now.Damage, place{own.ID, d.From})
 			}
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/quarantine"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
@@ -198,14 +198,14 @@ func TestSkippingNeedsEveryReplicaAndTheWholeRange(t *testing.T) {
 			n.rot(2)
 			n.rot(3)
 		}
-		leader, both := nodes[0], adminapi.PartitionRange{Topic: "t", First: 2, Last: 3}
+		leader, both := nodes[0], adminrpc.PartitionRange{Topic: "t", First: 2, Last: 3}
 		nodes[2].down.Store(true)
 		leader.stumble(2)
 		leader.Repairer.Skip(both)
 		leader.wantAfter(time.Second, "2-3 waiting")
 		nodes[2].down.Store(false)
 		leader.wantAfter(maxPause, "2-3 no-copy")
-		leader.Repairer.Skip(adminapi.PartitionRange{Topic: "t", First: 2, Last: 2})
+		leader.Repairer.Skip(adminrpc.PartitionRange{Topic: "t", First: 2, Last: 2})
 		leader.wantAfter(time.Second, "2-3 no-copy")
 		leader.Repairer.Skip(both)
 		leader.wantAfter(time.Second)
@@ -253,9 +253,9 @@ func TestScrubberKeepsItsPaceAndPlaceAcrossRestarts(t *testing.T) {
 func TestOrderForSomePartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		orders := newNodes(t, Pace{})[0].Orders
-		own := orders.replicasOf(adminapi.ScrubOrder{})[0]
+		own := orders.replicasOf(adminrpc.ScrubOrder{})[0]
 		for partition, want := range map[int32]int{own.ID.Partition: 1, own.ID.Partition + 1: 0} {
-			if s, err := orders.Start(adminapi.ScrubOrder{Partitions: map[string][]int32{own.Topic: {partition}}}); err != nil || s.Replicas != want {
+			if s, err := orders.Start(adminrpc.ScrubOrder{Partitions: map[string][]int32{own.Topic: {partition}}}); err != nil || s.Replicas != want {
 				t.Errorf("partition %d: got %+v, %v, want %d replicas", partition, s, err, want)
 			}
 		}
@@ -266,7 +266,7 @@ func TestUnattendedOrdersEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		orders := newNodes(t, Pace{})[0].Orders
 		for i := range maxRunning + 1 {
-			if _, err := orders.Start(adminapi.ScrubOrder{BytesPerSecond: 1}); (err == nil) != (i < maxRunning) {
+			if _, err := orders.Start(adminrpc.ScrubOrder{BytesPerSecond: 1}); (err == nil) != (i < maxRunning) {
 				t.Fatalf("order %d: %v", i, err)
 			}
 		}

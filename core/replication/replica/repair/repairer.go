@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 const (
@@ -37,7 +37,7 @@ type repairCase struct {
 	running bool
 	due     time.Time // zero if there is news since the last attempt began
 	pause   time.Duration
-	skips   []adminapi.PartitionRange // for the next attempt only
+	skips   []adminrpc.PartitionRange // for the next attempt only
 	offers  []offer
 	last    outcome
 }
@@ -63,7 +63,7 @@ func (r *Repairer) wake() {
 
 // Skip makes the next attempt discard whatever part of a range no replica has. It reports whether the partition is
 // damaged here.
-func (r *Repairer) Skip(offsets adminapi.PartitionRange) bool {
+func (r *Repairer) Skip(offsets adminrpc.PartitionRange) bool {
 	for _, own := range r.damaged() {
 		if own.Topic == offsets.Topic && own.ID.Partition == offsets.Partition {
 			return r.retry(own.ID, offsets)
@@ -73,7 +73,7 @@ func (r *Repairer) Skip(offsets adminapi.PartitionRange) bool {
 }
 
 // retry discards the outcome of the last attempt, and schedules another.
-func (r *Repairer) retry(id ID, skips ...adminapi.PartitionRange) bool {
+func (r *Repairer) retry(id ID, skips ...adminrpc.PartitionRange) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.cases[id]
@@ -162,7 +162,7 @@ func (r *Repairer) lastOutcome(id ID) outcome {
 }
 
 // List returns the damage in a topic, or in all if the name is empty.
-func (r *Repairer) List(topic string) (all []adminapi.Damage) {
+func (r *Repairer) List(topic string) (all []adminrpc.Damage) {
 	for _, own := range r.damaged() {
 		if topic != "" && topic != own.Topic {
 			continue
@@ -173,9 +173,9 @@ func (r *Repairer) List(topic string) (all []adminapi.Damage) {
 			switch {
 			case !slices.Contains(last.left, d), last.interrupted > 0 && last.interrupted <= quietInterruptions:
 			case last.obstacle == "":
-				out.State = adminapi.NoCopy
+				out.State = adminrpc.NoCopy
 			default:
-				out.State, out.Obstacle = adminapi.Waiting, last.obstacle
+				out.State, out.Obstacle = adminrpc.Waiting, last.obstacle
 			}
 			all = append(all, out)
 		}
@@ -194,9 +194,9 @@ func (r *Repairer) Lost(id ID, cause *log.CorruptError) (log.Damage, bool) {
 	return log.Damage{}, false
 }
 
-func (s *shared) describe(own Replica, d log.Damage) adminapi.Damage {
-	return adminapi.Damage{
+func (s *shared) describe(own Replica, d log.Damage) adminrpc.Damage {
+	return adminrpc.Damage{
 		Topic: own.Topic, Partition: own.ID.Partition, First: d.From, Last: d.To - 1,
-		Broker: s.cfg.BrokerID, File: filepath.Base(d.File), Position: d.Position, Reason: d.Reason, State: adminapi.Repairing,
+		Broker: s.cfg.BrokerID, File: filepath.Base(d.File), Position: d.Position, Reason: d.Reason, State: adminrpc.Repairing,
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
@@ -29,7 +29,7 @@ func (s *shared) longestLag() time.Duration {
 // A horizon is the time up to which the store has the records of a broker's replicas.
 type horizon struct {
 	tasks   func() []*Task
-	clock   *clock.Cluster
+	clock   *clustertime.Cluster
 	limit   time.Duration
 	samples map[*Task][]sample // the latest uploaded sample, and all later ones
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/remotelog"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 // maxSuspects bounds the damaged chunks that a partition remembers.
@@ -26,7 +26,7 @@ type losses struct {
 	mu       sync.Mutex
 	doubt    bool
 	suspects []string
-	order    *adminapi.PartitionRange
+	order    *adminrpc.PartitionRange
 	found    []loss
 	foundAt  time.Time
 }
@@ -72,14 +72,14 @@ func (l *losses) retry(damaged string) (news bool) {
 
 // pending returns whether an inventory is requested, the chunks reported as damaged, and the range that an operator wants
 // skipped.
-func (l *losses) pending() (doubt bool, suspects []string, order *adminapi.PartitionRange) {
+func (l *losses) pending() (doubt bool, suspects []string, order *adminrpc.PartitionRange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.doubt, slices.Clone(l.suspects), l.order
 }
 
 // publish stores the result of an inventory. order is the skip request that it has handled, or nil.
-func (l *losses) publish(found []loss, order *adminapi.PartitionRange) {
+func (l *losses) publish(found []loss, order *adminrpc.PartitionRange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.doubt, l.found, l.foundAt = false, found, time.Now()
@@ -109,18 +109,18 @@ func (l *losses) of(p *metadata.Tier) (found []loss, at time.Time) {
 }
 
 // damage describes the losses of a partition that this broker leads.
-func (t *Task) damage(r Replica) (all []adminapi.Damage) {
+func (t *Task) damage(r Replica) (all []adminrpc.Damage) {
 	_, _, order := t.losses.pending()
 	found, _ := t.losses.of(r.Pointer)
 	for _, x := range found {
-		d := adminapi.Damage{
-			Broker: t.ID, Reason: x.cause.Error(), State: adminapi.NoCopy,
+		d := adminrpc.Damage{
+			Broker: t.ID, Reason: x.cause.Error(), State: adminrpc.NoCopy,
 			Topic: r.Topic, Partition: t.key.Partition, First: x.from, Last: x.end - 1,
 		}
 		if order != nil {
-			d.State = adminapi.Repairing
+			d.State = adminrpc.Repairing
 		} else if x.obstacle != nil {
-			d.State, d.Obstacle = adminapi.Waiting, x.obstacle.Error()
+			d.State, d.Obstacle = adminrpc.Waiting, x.obstacle.Error()
 		}
 		all = append(all, d)
 	}
@@ -128,23 +128,23 @@ func (t *Task) damage(r Replica) (all []adminapi.Damage) {
 }
 
 // Losses returns a topic's offsets whose chunks are missing or damaged. An empty topic means all topics.
-func (s *Service) Losses(topic string) (all []adminapi.Damage) {
+func (s *Service) Losses(topic string) (all []adminrpc.Damage) {
 	for _, t := range s.all() {
 		if r, ok := t.owner.Replica(); ok && r.Leads && (topic == "" || topic == r.Topic) {
 			all = append(all, t.damage(r)...)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b adminapi.Damage) int {
+	slices.SortStableFunc(all, func(a, b adminrpc.Damage) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return all
 }
 
 // Skip starts to record the losses within a range as gaps, which readers pass. It reports whether there are any.
-func (s *Service) Skip(order adminapi.PartitionRange) bool {
+func (s *Service) Skip(order adminrpc.PartitionRange) bool {
 	for _, t := range s.all() {
 		r, ok := t.owner.Replica()
-		if ok && r.Leads && slices.ContainsFunc(t.damage(r), func(d adminapi.Damage) bool { return d.Overlaps(order) }) {
+		if ok && r.Leads && slices.ContainsFunc(t.damage(r), func(d adminrpc.Damage) bool { return d.Overlaps(order) }) {
 			t.losses.mu.Lock()
 			t.losses.order = &order
 			t.losses.mu.Unlock()

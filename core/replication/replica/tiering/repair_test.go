@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol/adminapi"
+	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -84,7 +84,7 @@ func TestSkipNeedsEveryReplicaAndTheWholeRange(t *testing.T) {
 			r.settle()
 			r.lose(0, 1)
 			r.want("..!!...")
-			r.service.Skip(adminapi.PartitionRange{Topic: "t", First: 2, Last: tt.last})
+			r.service.Skip(adminrpc.PartitionRange{Topic: "t", First: 2, Last: tt.last})
 			r.want(tt.want)
 		})
 	}

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
-	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/core/storage/remotelog"
 )
@@ -32,7 +32,7 @@ type Broker struct {
 	// Store is nil if the broker has none. It can then still follow tiered partitions, and serve their local records.
 	Store             objectstore.Store
 	RetentionInterval time.Duration
-	Clock             *clock.Cluster // nil means the machine's
+	Clock             *clustertime.Cluster // nil means the machine's
 	Log               *slog.Logger
 }
 

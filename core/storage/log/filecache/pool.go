@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 const (
@@ -158,7 +158,7 @@ func (p *pool) grow() {
 	if count == 0 {
 		return
 	}
-	region := hugepage.AllocateFor(p, count*MaxTail)
+	region := directbuffer.AllocateFor(p, count*MaxTail)
 	if region == nil {
 		return
 	}

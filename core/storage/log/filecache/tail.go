@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -13,7 +13,7 @@ import (
 const (
 	minTail = 4 << 10
 	// MaxTail is a multiple of every buffer's size, so no buffer straddles a multiple of it.
-	MaxTail = hugepage.BufferSize
+	MaxTail = directbuffer.BufferSize
 )
 
 // tail holds the bytes that were appended to a file and not yet written to it.

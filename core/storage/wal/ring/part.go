@@ -4,12 +4,12 @@ import (
 	"math/bits"
 	"sync"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 // chunkSize is the unit that a part's memory grows by, in bytes. Larger frames get
 // a chunk of their own.
-const chunkSize = hugepage.BufferSize
+const chunkSize = directbuffer.BufferSize
 
 // Part collects consecutive frames of a round. It owns copies of their payloads.
 type Part struct {
@@ -121,7 +121,7 @@ func sizeClass(n int) int { return bits.Len(uint(max(n, chunkSize) - 1)) }
 
 func (p *Part) borrowChunk(n int) []byte {
 	if p.size+int64(n) > blockSize && n <= chunkSize { // a trickle of small frames is not worth a huge page
-		if c := hugepage.Buffers.Get(); c != nil {
+		if c := directbuffer.Buffers.Get(); c != nil {
 			return c
 		}
 	}
@@ -133,7 +133,7 @@ func (p *Part) borrowChunk(n int) []byte {
 }
 
 func returnChunk(c []byte) {
-	if !hugepage.Buffers.Put(c) {
+	if !directbuffer.Buffers.Put(c) {
 		chunkPools[sizeClass(cap(c))].Put(new(c[:0]))
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/quorate/quorate/consensus/sdk/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/directbuffer"
 )
 
 func TestPartBorrowsHugePagesUntilItIsReleased(t *testing.T) {
@@ -17,22 +17,22 @@ func TestPartBorrowsHugePagesUntilItIsReleased(t *testing.T) {
 		{"batches", 20, 16 << 10, 2},
 		{"a frame larger than a buffer", 1, chunkSize, 0},
 	} {
-		before := hugepage.Buffers.Lent()
+		before := directbuffer.Buffers.Lent()
 		var p Part
 		for range tt.frames {
 			p.Reserve(Frame{Type: Batches, Payload: make([]byte, tt.bytes)}).Fill()
 		}
-		borrowed := hugepage.Buffers.Lent() - before
+		borrowed := directbuffer.Buffers.Lent() - before
 		p.Release()
-		if kept := hugepage.Buffers.Lent() - before; borrowed != tt.want || kept != 0 {
+		if kept := directbuffer.Buffers.Lent() - before; borrowed != tt.want || kept != 0 {
 			t.Errorf("%s: borrowed %d buffers and kept %d, want %d and 0", tt.name, borrowed, kept, tt.want)
 		}
 	}
 }
 
 func TestPartUsesTheHeapOnceHugePagesRunOut(t *testing.T) {
-	for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
-		t.Cleanup(func() { hugepage.Buffers.Put(b) })
+	for b := directbuffer.Buffers.Get(); b != nil; b = directbuffer.Buffers.Get() {
+		t.Cleanup(func() { directbuffer.Buffers.Put(b) })
 	}
 	var p Part
 	defer p.Release()

@@ -1,8 +1,0 @@
-//go:build !linux || portable
-
-package hugepage
-
-import "golang.org/x/sys/unix"
-
-// adviseHuge changes nothing: only Linux has transparent huge pages.
-const adviseHuge = unix.MADV_NORMAL
