@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -42,7 +43,7 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		y := b.Epochs[j]
 		// A first mark may be later than the epoch's beginning.
 		beganApart := (i > 0 && x.Start > y.Start) || (j > 0 && y.Start > x.Start)
-		if beganApart || (x.Start == y.Start && x.First.Differs(y.First)) {
+		if beganApart || issuedTwice(x.Epoch, a, b) || (x.Start == y.Start && x.First.Differs(y.First)) {
 			parted = clash
 			continue
 		}
@@ -64,6 +65,16 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		return parted, 0
 	}
 	return unknown, 0
+}
+
+// issuedTwice reports whether the copies have a leader epoch from separate restores. Those choose the same epochs if the logs,
+// and not the clock, determine them. An epoch that is later than both restores cannot come from a common past.
+func issuedTwice(epoch int32, a, b nodeCopy) bool {
+	if a.incarnation == b.incarnation || min(a.brokerEpoch, b.brokerEpoch) <= metadata.EpochJump {
+		return false
+	}
+	restored := time.UnixMicro(max(a.brokerEpoch, b.brokerEpoch))
+	return metadata.TimeAfterEpoch(restored, epoch).After(restored)
 }
 
 // hasSkipped reports whether c has deleted all its records, and has passed offsets that other has in an epoch which c has never seen.

@@ -20,6 +20,7 @@ type nodeCopy struct {
 	node int32
 	partitiondirs.Copy
 	incarnation string // of the node
+	brokerEpoch int64  // of the node's metadata; see Position
 	excluded    bool   // the node has followed a history that is set aside
 	// onForkedStore reports that it has done so on a store that had gone back, which gives out leader epochs again, and that the
 	// kept history has a replica that may lead.
@@ -34,10 +35,13 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 	for _, s := range surveys {
 		excluded := kept.excludes(s)
 		forked := excluded && s.Incarnation == kept.Log.Incarnation
+		brokerEpoch := cmp.Or(s.Log, &Position{}).BrokerEpoch
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
 			onForkedStore := forked && kept.hasCandidate(surveys, id)
-			copies[id] = append(copies[id], nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, excluded: excluded, onForkedStore: onForkedStore})
+			copies[id] = append(copies[id], nodeCopy{
+				node: s.Node, Copy: c, incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded, onForkedStore: onForkedStore,
+			})
 		}
 	}
 	for id, all := range copies {
