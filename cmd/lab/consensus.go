@@ -11,12 +11,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // Consensus asks the node for the state of its metadata log and its plugin.
-func (n *Node) Consensus(ctx context.Context) (admin.ConsensusStatus, error) {
-	var s admin.ConsensusStatus
+func (n *Node) Consensus(ctx context.Context) (httpserver.ConsensusStatus, error) {
+	var s httpserver.ConsensusStatus
 	err := n.getConsensus(ctx, &s)
 	return s, err
 }

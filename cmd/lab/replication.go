@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // answerTime is how long one attempt waits for a node that may be paused or cut off.
@@ -71,18 +71,18 @@ func (n *Node) alterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfi
 }
 
 // Replication asks the node how the topics are replicated; all topics if none is named.
-func (n *Node) Replication(ctx context.Context, topics ...string) (replicationstatus.Report, error) {
+func (n *Node) Replication(ctx context.Context, topics ...string) (logletstatus.Report, error) {
 	client, err := n.cluster.Connect(n.Client)
 	if err != nil {
-		return replicationstatus.Report{}, err
+		return logletstatus.Report{}, err
 	}
 	defer client.Close()
-	return replicationstatus.Ask(ctx, client.SeedBrokers()[0], topics...)
+	return logletstatus.Ask(ctx, client.SeedBrokers()[0], topics...)
 }
 
 // Partition is what a node knows about the replication of one partition.
 type Partition struct {
-	replicationstatus.State
+	logletstatus.State
 	Wanted   string // its topic's mechanism
 	Leader   int32
 	Replicas []int32
@@ -126,12 +126,12 @@ func checkPartitions(ctx context.Context, broker *kgo.Broker, ok func(Partition)
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	replicationstatus.Request(req)
+	logletstatus.Request(req)
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return err
 	}
-	report, err := replicationstatus.Read(resp)
+	report, err := logletstatus.Read(resp)
 	if err != nil {
 		return err
 	}

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 const (
 	lockName  = "LOCK"
 	metaName  = "META.json"
-	metaDraft = metaName + datadir.DraftSuffix
+	metaDraft = metaName + durablefs.DraftSuffix
 
 	// metaFormat is the version of META.json and of the directory around it.
 	metaFormat = 1
@@ -73,11 +73,11 @@ func lockDir(ctx context.Context, path string, wait time.Duration) (*os.File, er
 	}
 	deadline := time.Now().Add(wait)
 	for {
-		err := datadir.Lock(f)
+		err := durablefs.Lock(f)
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, datadir.ErrLocked) {
+		if !errors.Is(err, durablefs.ErrLocked) {
 			return nil, errors.Join(fmt.Errorf("%w: the data directory cannot be locked: %w", consensus.ErrInvalidArgument, err), f.Close())
 		}
 		if time.Now().After(deadline) || !pause(ctx, lockRetry) {
@@ -151,7 +151,7 @@ func createMeta(path string, m meta) error {
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", metaName, err)
 	}
-	if err := datadir.WriteFile(filepath.Join(path, metaName), append(b, '\n')); err != nil {
+	if err := durablefs.WriteFile(filepath.Join(path, metaName), append(b, '\n')); err != nil {
 		return fmt.Errorf("%w: write %s: %w", consensus.ErrStorageFailed, metaName, err)
 	}
 	return nil

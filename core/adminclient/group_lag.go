@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // SummarizeGroups sorts the groups and adds their lag. With an error, it returns the groups without their lag.
@@ -27,7 +27,7 @@ func SummarizeGroups(ctx context.Context, client *kgo.Client, groups kadm.Listed
 
 // groupLags returns the sum of the lags that DescribeGroup shows. The number of requests depends on the number of
 // brokers, not of groups.
-func groupLags(ctx context.Context, client *kgo.Client, groups kadm.ListedGroups) (map[string]lag.Lag, error) {
+func groupLags(ctx context.Context, client *kgo.Client, groups kadm.ListedGroups) (map[string]grouplag.Lag, error) {
 	all, err := progressOfGroups(ctx, kadm.NewClient(client), groups)
 	if err != nil {
 		return nil, err
@@ -36,9 +36,9 @@ func groupLags(ctx context.Context, client *kgo.Client, groups kadm.ListedGroups
 	if err != nil {
 		return nil, err
 	}
-	lags := map[string]lag.Lag{}
+	lags := map[string]grouplag.Lag{}
 	for name, p := range all {
-		var total lag.Lag
+		var total grouplag.Lag
 		for topic := range p.topics {
 			for i, log := range logs[topic] {
 				total = total.Plus(p.lagIn(PartitionID{topic, int32(i)}, log))

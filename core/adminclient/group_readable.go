@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/protocol/adminrpc"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // readablePatience is how long a leader that hangs may delay the lag.
@@ -17,7 +17,7 @@ const readablePatience = 5 * time.Second
 
 // addReadable asks the leaders which offsets the groups can get in the partitions in which they are behind. Without an
 // answer, as from Kafka or without the permission to describe the cluster, every offset counts.
-func addReadable(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails, logs map[string][]lag.Log, groups map[string]groupProgress) {
+func addReadable(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails, logs map[string][]grouplag.Log, groups map[string]groupProgress) {
 	ctx, cancel := context.WithTimeout(ctx, readablePatience)
 	defer cancel()
 	byLeader := map[int32][]adminrpc.Reader{}
@@ -40,7 +40,7 @@ func addReadable(ctx context.Context, client *kgo.Client, topics kadm.TopicDetai
 			mu.Lock()
 			defer mu.Unlock()
 			for i := 0; err == nil && i < min(len(readers), len(answers)); i++ {
-				if r := readers[i]; answers[i].End != lag.None {
+				if r := readers[i]; answers[i].End != grouplag.None {
 					groups[r.Group].readable[PartitionID{r.Topic, r.Partition}] = answers[i]
 				}
 			}

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // Layout is where partitions are, according to one broker.
 type Layout struct {
 	Live        []int32                      // the brokers that are not fenced
 	Topics      []kmsg.MetadataResponseTopic // by name, with their partitions in order
-	Replication replicationstatus.Report
+	Replication logletstatus.Report
 }
 
 // AskLayout describes the named topics or, if none is named, all. It takes one request, so it works while other brokers
@@ -26,7 +26,7 @@ func AskLayout(ctx context.Context, broker kmsg.Requestor, topics ...string) (l 
 	for _, name := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	replicationstatus.Request(req)
+	logletstatus.Request(req)
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return l, clienterror.Explain(err, "")
@@ -47,7 +47,7 @@ func AskLayout(ctx context.Context, broker kmsg.Requestor, topics ...string) (l 
 	l.Topics = resp.Topics
 	slices.Sort(l.Live)
 	slices.SortFunc(l.Topics, func(a, b kmsg.MetadataResponseTopic) int { return strings.Compare(*a.Topic, *b.Topic) })
-	l.Replication, err = replicationstatus.Read(resp)
+	l.Replication, err = logletstatus.Read(resp)
 	return l, err
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // ResetOffset is the new offset of a group in one partition.
@@ -31,11 +31,11 @@ type ResetOffset struct {
 	// Estimated is set if both are only upper bounds, because the cluster does not say what a share group has finished.
 	Estimated bool `json:"estimated,omitempty"`
 
-	SkippedRuns  []lag.Run    `json:"-"` // empty if Estimated
-	RepeatedRuns []lag.Run    `json:"-"`
-	TopicID      kadm.TopicID `json:"-"`
-	Partitions   int          `json:"-"` // of the topic
-	Clamped      bool         `json:"-"` // the target is outside the partition
+	SkippedRuns  []grouplag.Run `json:"-"` // empty if Estimated
+	RepeatedRuns []grouplag.Run `json:"-"`
+	TopicID      kadm.TopicID   `json:"-"`
+	Partitions   int            `json:"-"` // of the topic
+	Clamped      bool           `json:"-"` // the target is outside the partition
 }
 
 // ID returns the partition.
@@ -109,7 +109,7 @@ type beforeReset struct {
 
 // groupPosition is a group's progress in a partition in which it has an offset.
 type groupPosition struct {
-	lag.Position
+	grouplag.Position
 	// blind is set if Finished is not known. unfinished is then the share group's lag, or negative.
 	blind      bool
 	unfinished int64
@@ -144,7 +144,7 @@ func (g GroupRef) positions(ctx context.Context, client *kgo.Client) (map[Partit
 
 // move returns the row of a partition. atTime is needed only if the target is a time.
 func (b beforeReset) move(id PartitionID, target ResetTarget, atTime kadm.ListedOffsets) (o ResetOffset, err error) {
-	s := resetState{committed: lag.None}
+	s := resetState{committed: grouplag.None}
 	at, hasOffset := b.positions[id]
 	if hasOffset {
 		s.committed = at.Offset
@@ -163,15 +163,15 @@ func (b beforeReset) move(id PartitionID, target ResetTarget, atTime kadm.Listed
 	o.Offset, o.Clamped = target.in(s)
 	o.Lag = s.end - o.Offset
 	if hasOffset {
-		o.count(at, lag.Log{Start: s.start, End: s.end})
+		o.count(at, grouplag.Log{Start: s.start, End: s.end})
 	}
 	return o, nil
 }
 
 // count fills in what the group skips and reads again.
-func (o *ResetOffset) count(at groupPosition, log lag.Log) {
+func (o *ResetOffset) count(at groupPosition, log grouplag.Log) {
 	o.SkippedRuns, o.RepeatedRuns = at.Move(log, o.Offset)
-	o.Skipped, o.Repeated = lag.Offsets(o.SkippedRuns), lag.Offsets(o.RepeatedRuns)
+	o.Skipped, o.Repeated = grouplag.Offsets(o.SkippedRuns), grouplag.Offsets(o.RepeatedRuns)
 	ahead := at.In(log).Records
 	if !at.blind || ahead == 0 || at.unfinished >= ahead {
 		return

@@ -4,24 +4,24 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // Every small share group is reset to every offset, and compared with a count offset by offset.
 func TestResetCountsEachOffset(t *testing.T) {
-	log := lag.Log{Start: 2, End: 7}
+	log := grouplag.Log{Start: 2, End: 7}
 	for start := range log.End + 2 {
 		for bits := range 1 << log.End {
-			at := lag.Position{Offset: start, Share: true}
+			at := grouplag.Position{Offset: start, Share: true}
 			for offset := start + 1; offset < log.End; offset++ {
 				if bits&(1<<offset) != 0 {
-					at.Finished = append(at.Finished, lag.Run{First: offset, Last: offset})
+					at.Finished = append(at.Finished, grouplag.Run{First: offset, Last: offset})
 				}
 			}
 			for to := log.Start; to <= log.End; to++ {
 				var skipped, repeated int64
 				for offset := log.Start; offset < log.End; offset++ {
-					finished := offset < start || slices.Contains(at.Finished, lag.Run{First: offset, Last: offset})
+					finished := offset < start || slices.Contains(at.Finished, grouplag.Run{First: offset, Last: offset})
 					if finished && offset >= to {
 						repeated++
 					} else if !finished && offset < to {
@@ -30,7 +30,7 @@ func TestResetCountsEachOffset(t *testing.T) {
 				}
 				exact, bound := ResetOffset{Offset: to}, ResetOffset{Offset: to}
 				exact.count(groupPosition{Position: at}, log)
-				bound.count(groupPosition{lag.Position{Offset: start, Share: true}, true, at.In(log).Records}, log)
+				bound.count(groupPosition{grouplag.Position{Offset: start, Share: true}, true, at.In(log).Records}, log)
 				if exact.Skipped != skipped || exact.Repeated != repeated || exact.Estimated {
 					t.Fatalf("%+v to %d: got %+v, want %d skipped and %d repeated", at, to, exact, skipped, repeated)
 				}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/protocol/adminrpc"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // shareProtocol is the protocol of a share group (KIP-932), in a list of groups and in a Membership.
@@ -74,7 +74,7 @@ func shareFailure(group string, err error) error {
 func sharePositions(ctx context.Context, client *kgo.Client, name string) (map[PartitionID]groupPosition, error) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}
-	lag.AskFinished(&req.Groups[0])
+	grouplag.AskFinished(&req.Groups[0])
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
 		return nil, shareFailure(name, err)
@@ -88,8 +88,8 @@ func sharePositions(ctx context.Context, client *kgo.Client, name string) (map[P
 				if p.StartOffset < 0 {
 					continue
 				}
-				finished, known := lag.ReadFinished(&p)
-				at := lag.Position{Offset: p.StartOffset, Share: true, Finished: finished}
+				finished, known := grouplag.ReadFinished(&p)
+				at := grouplag.Position{Offset: p.StartOffset, Share: true, Finished: finished}
 				positions[PartitionID{t.Topic, p.Partition}] = groupPosition{at, !known, p.Lag}
 			}
 		}

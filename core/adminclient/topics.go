@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
@@ -35,7 +35,7 @@ func Topics(ctx context.Context, client *kgo.Client, internal bool) ([]TopicSumm
 	if err != nil {
 		return nil, clienterror.Explain(err, "")
 	}
-	report, err := replicationstatus.Ask(ctx, client)
+	report, err := logletstatus.Ask(ctx, client)
 	if err != nil {
 		return nil, clienterror.Explain(err, "")
 	}
@@ -62,7 +62,7 @@ type Partition struct {
 	ISR         []int32 `json:"isr"`
 	Start       int64   `json:"start"` // -1 if no leader answered
 	End         int64   `json:"end"`
-	// Replication is the mechanism that replicates it now. Why and Loglet are as in replicationstatus.State.
+	// Replication is the mechanism that replicates it now. Why and Loglet are as in logletstatus.State.
 	Replication string `json:"replication"`
 	Why         string `json:"why,omitempty"`
 	Loglet      uint64 `json:"loglet,omitempty"`
@@ -75,15 +75,15 @@ type Topic struct {
 	Configs    map[string]string `json:"configs"` // explicitly set values only
 	Partitions []Partition       `json:"partitions"`
 	// Replication is the mechanism that the topic asks for.
-	Replication string                     `json:"replication"`
-	Loglets     []replicationstatus.Loglet `json:"loglets,omitempty"`
-	Tiers       *Tiers                     `json:"tiering,omitempty"` // nil unless the topic is tiered
+	Replication string                `json:"replication"`
+	Loglets     []logletstatus.Loglet `json:"loglets,omitempty"`
+	Tiers       *Tiers                `json:"tiering,omitempty"` // nil unless the topic is tiered
 	// Future lists the timestamps that stop retention or compaction. It needs the permission to describe the cluster.
 	Future []adminrpc.FutureTimestamp `json:"future_timestamps,omitempty"`
 	// Mirror names the source of a mirrored topic.
 	Mirror string `json:"mirror,omitempty"`
 	// Reasons sums up the partitions' Why.
-	Reasons []replicationstatus.Reason `json:"-"`
+	Reasons []logletstatus.Reason `json:"-"`
 }
 
 // DescribeTopic describes a topic, even if some of its partitions have no leader.
@@ -98,7 +98,7 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 	if err != nil {
 		return Topic{}, err
 	}
-	report, err := replicationstatus.Ask(ctx, client, name)
+	report, err := logletstatus.Ask(ctx, client, name)
 	if err != nil {
 		return Topic{}, clienterror.Explain(err, "")
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // buildAuthentication connects the client listeners to the users in the metadata image.
@@ -36,7 +36,7 @@ func (b *Broker) credential(user string, m metadata.ScramMechanism) (metadata.Sc
 // shareUsers gives the admin listener, if there is one, the users and limits of the client listeners.
 func (b *Broker) shareUsers(a server.Authentication) {
 	if b.cfg.Admin != nil {
-		b.cfg.Admin.SetUsers(admin.Users{
+		b.cfg.Admin.SetUsers(httpserver.Users{
 			Authenticator: a.Authenticator, Certificates: a.Certificates, FailureDelay: a.FailureDelay,
 			CaughtUp: b.caughtUp.Load, Allowed: b.mayAdminister, Logins: b.clients,
 			EnforcesACLs: func() bool { return b.policy().Enabled },
@@ -45,15 +45,15 @@ func (b *Broker) shareUsers(a server.Authentication) {
 }
 
 // kafkaListeners describes the client listeners, which must be bound.
-func (b *Broker) kafkaListeners() []admin.KafkaListener {
-	var listeners []admin.KafkaListener
+func (b *Broker) kafkaListeners() []httpserver.KafkaListener {
+	var listeners []httpserver.KafkaListener
 	for _, l := range b.cfg.Listeners {
-		listeners = append(listeners, admin.KafkaListener{Addr: b.clients.Addr(l.Name), TLS: l.TLS, SASL: l.SASL})
+		listeners = append(listeners, httpserver.KafkaListener{Addr: b.clients.Addr(l.Name), TLS: l.TLS, SASL: l.SASL})
 	}
 	return listeners
 }
 
-// mayAdminister implements admin.Users.Allowed.
+// mayAdminister implements httpserver.Users.Allowed.
 func (b *Broker) mayAdminister(principal, host string, alter bool) bool {
 	return mayAdminister(*b.policy(), b.caughtUp.Load(), b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, alter)
 }

@@ -21,12 +21,12 @@ import (
 	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/cluster/rediscovery"
 	"github.com/quorate/quorate/core/coordinator/group"
@@ -34,11 +34,11 @@ import (
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/kafka/api"
-	"github.com/quorate/quorate/core/kafka/bootstraplistener"
 	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/kafka/startuphandshake"
 	"github.com/quorate/quorate/core/kafka/telemetry"
-	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/kafkaexporter"
 	"github.com/quorate/quorate/core/ops/status"
@@ -67,7 +67,7 @@ type MetadataLog struct {
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
 	// Identity has admitted the data directory, and holds the cluster listener. Tests may leave it nil.
-	Identity *nodeidentity.Keeper
+	Identity *diskadmission.Keeper
 	// Incarnation names the cluster's founding, or its last recovery or restore. Joining nodes are told it.
 	Incarnation string
 	// Observer is set if the node has no replica. Client must then be a chain without a backend.
@@ -279,7 +279,7 @@ func (b *Broker) buildServers() (err error) {
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		handler := server.Handler(b.apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, bootstraplistener.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
+			own.Listen, handler = keeper.Listen, startuphandshake.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err
@@ -307,9 +307,9 @@ func (b *Broker) Listen() error {
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.SetNamedMetrics(b.namedMetrics(), b.kafkaListeners())
 		b.cfg.Admin.Attach(b.checks(),
-			admin.WithConsensus(b.cfg.BrokerID, b.controller.GuardTransfers(b.steward.OperatedLog()), func() uint64 { return b.images.Current().Index }, b.steward.ReserveReplica, b.logView()),
-			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images),
-			admin.WithReplication(b.topicsView()))
+			httpserver.WithConsensus(b.cfg.BrokerID, b.controller.GuardTransfers(b.steward.OperatedLog()), func() uint64 { return b.images.Current().Index }, b.steward.ReserveReplica, b.logView()),
+			httpserver.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images),
+			httpserver.WithReplication(b.topicsView()))
 		b.attachConsole()
 	}
 	return nil
@@ -367,7 +367,7 @@ func (b *Broker) brokerEpoch() int64 {
 }
 
 // checks returns the conditions of /readyz.
-func (b *Broker) checks() []admin.Check {
+func (b *Broker) checks() []httpserver.Check {
 	var progress catchUp
 	caughtUp := func(context.Context) error {
 		if err := progress.check(b.images.Current(), b.cfg.BrokerID, b.brokerEpoch(), time.Now()); err != nil {
@@ -378,7 +378,7 @@ func (b *Broker) checks() []admin.Check {
 		}
 		return nil
 	}
-	return []admin.Check{
+	return []httpserver.Check{
 		{Name: "registered", Func: b.registered},
 		{Name: "metadata", Func: b.led},
 		{Name: "partitions", Func: b.opened},

@@ -2,8 +2,8 @@ package broker
 
 import (
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -38,7 +38,7 @@ func (b *Broker) buildDivergence() {
 		BrokerID: b.cfg.BrokerID, Findings: b.cfg.Replica.Findings, File: b.cfg.findingsFile(),
 		Metadata: b.images, Members: b.roster.Members, Peers: b.pool,
 		Backend: func() string { return b.consensus.Describe().Backend },
-		Loglets: func() map[consensus.GroupID]*checksum.Trail { return nil },
+		Loglets: func() map[consensus.GroupID]*logchecksum.Trail { return nil },
 		Halt:    func() {},
 	}
 	if b.loglets != nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/timeseries"
 )
@@ -49,7 +49,7 @@ func (b *Broker) attachConsole() {
 			return b.policy().AllowsSome(b.images.Current().ACLs(), who, op, on)
 		},
 	}
-	b.cfg.Admin.SetConsole(admin.LazyConsole(func() admin.Console { return console.New(cfg, b.consoleSources(), b.log) }))
+	b.cfg.Admin.SetConsole(httpserver.LazyConsole(func() httpserver.Console { return console.New(cfg, b.consoleSources(), b.log) }))
 }
 
 func (b *Broker) consoleSources() console.Sources {

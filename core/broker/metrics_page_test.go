@@ -22,7 +22,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/commithealth"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 const metricsPage = "../../docs/operations/metrics.md"
@@ -157,7 +157,7 @@ func brokerAfterTrafficOn(t *testing.T, fake *consensustest.Fake) *Broker {
 	cfg.API.OffsetsPartitions = 1
 	log := slog.New(slog.DiscardHandler)
 	var err error
-	cfg.Admin, err = admin.New(admin.DefaultConfig(), admin.NewRegistry("v1.2.3", func() uint64 { return 0 }), log)
+	cfg.Admin, err = httpserver.New(httpserver.DefaultConfig(), httpserver.NewRegistry("v1.2.3", func() uint64 { return 0 }), log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ var (
 // help. Go's own are left out.
 func shownBy(t *testing.T, b *Broker) (all map[string]shown, helps map[string]string) {
 	reg := b.registry
-	reg.MustRegister(b.namedMetrics().Topics(admin.Scraper{Principal: "User:monitor"}))
+	reg.MustRegister(b.namedMetrics().Topics(httpserver.Scraper{Principal: "User:monitor"}))
 	all, helps = map[string]shown{}, map[string]string{}
 	descs := make(chan *prometheus.Desc)
 	go func() {
@@ -254,7 +254,7 @@ func shownBy(t *testing.T, b *Broker) (all map[string]shown, helps map[string]st
 }
 
 func clusterMetrics(t *testing.T, b *Broker) []*dto.MetricFamily {
-	write, err := b.namedMetrics().Cluster(t.Context(), admin.Scraper{Principal: "User:monitor"})
+	write, err := b.namedMetrics().Cluster(t.Context(), httpserver.Scraper{Principal: "User:monitor"})
 	if err != nil {
 		t.Fatal(err)
 	}

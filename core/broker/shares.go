@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
@@ -28,7 +28,7 @@ func (b *Broker) buildShares() {
 	cfg := share.Config{Settings: b.shareSettings, MaxSessions: int(sessions), DeadLetters: b.buildDeadLetters(), Clock: b.cfg.clock}
 	b.shares = share.New(cfg, replicas, store, b.log, b.registry)
 	b.shareEnds = share.Ends{Self: b.cfg.BrokerID, Replicas: replicas, Peers: b.pool, Leader: b.leaderOf}
-	interbroker.Handle(b.calls, progress.Call, b.groups.ShareProgress)
+	interbroker.Handle(b.calls, statestore.Call, b.groups.ShareProgress)
 	interbroker.Handle(b.calls, share.EndsCall, b.shareEnds.Local)
 	interbroker.Handle(b.calls, share.ResumeCall, b.shares.Resume)
 }
@@ -79,10 +79,10 @@ func (b *Broker) coordinatorOf(id string) (broker, partition int32) {
 		return metadata.NoLeader, -1
 	}
 	partition = b.groups.PartitionFor(id)
-	return b.leaderOf(progress.Key{Topic: topic.ID, Partition: partition}), partition
+	return b.leaderOf(statestore.Key{Topic: topic.ID, Partition: partition}), partition
 }
 
-func (b *Broker) leaderOf(key progress.Key) int32 {
+func (b *Broker) leaderOf(key statestore.Key) int32 {
 	p := b.images.Current().Partition(key.Topic, key.Partition)
 	if p == nil {
 		return metadata.NoLeader

@@ -11,22 +11,22 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // adminServer returns the admin server, not yet bound, and adds its certificate files to
 // certs.
-func adminServer(cfg configs.Config, opts Options, certs *certreload.Watcher, log *slog.Logger) (*admin.Server, error) {
-	c := admin.DefaultConfig()
+func adminServer(cfg configs.Config, opts Options, certs *certreload.Watcher, log *slog.Logger) (*httpserver.Server, error) {
+	c := httpserver.DefaultConfig()
 	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
 	c.Authorize, c.Anonymous, c.Hosts = cfg.AdminObeysACLs(), cfg.AdmitsAnonymous(), cfg.Admin.AllowedHosts
 	c.FollowsAuthorizer = cfg.Admin.Auth != "none"
 	c.ForwardedIsLocal = cfg.Admin.ForwardedIsLocal
 	switch cfg.Admin.Console.Anonymous {
 	case "local":
-		c.Visitors = admin.LocalVisitors
+		c.Visitors = httpserver.LocalVisitors
 	case "none":
-		c.Visitors = admin.NoVisitors
+		c.Visitors = httpserver.NoVisitors
 	}
 	var err error
 	if c.MaxConnections, err = broker.MaxAdminConnections(); err != nil {
@@ -37,7 +37,7 @@ func adminServer(cfg configs.Config, opts Options, certs *certreload.Watcher, lo
 			return nil, fmt.Errorf("admin/tls: %w", err)
 		}
 	}
-	return admin.New(c, admin.NewRegistry(opts.Version, opts.DroppedLogLines), log)
+	return httpserver.New(c, httpserver.NewRegistry(opts.Version, opts.DroppedLogLines), log)
 }
 
 // withAdmin calls run. Meanwhile it serves the admin listener and reloads certificates, every

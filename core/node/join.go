@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/backend"
@@ -18,12 +18,12 @@ import (
 	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
-// Enter is [nodeidentity.Enter] for a caller of RunBroker.
-func (n *Node) Enter(ctx context.Context, dir nodeidentity.Directory, local nodeidentity.Local) (*nodeidentity.Keeper, error) {
-	return nodeidentity.Enter(ctx, n.entrant(), dir, local, n.log)
+// Enter is [diskadmission.Enter] for a caller of RunBroker.
+func (n *Node) Enter(ctx context.Context, dir diskadmission.Directory, local diskadmission.Local) (*diskadmission.Keeper, error) {
+	return diskadmission.Enter(ctx, n.entrant(), dir, local, n.log)
 }
 
-func (n *Node) entrant() nodeidentity.Config {
+func (n *Node) entrant() diskadmission.Config {
 	cfg := n.broker.Identity()
 	cfg.Join, cfg.TakeOver = n.cfg.Cluster.Join, n.opts.TakeOver
 	if n.opts.FoundedFile != "" {
@@ -36,7 +36,7 @@ func (n *Node) entrant() nodeidentity.Config {
 }
 
 // local returns what the data directory says about itself.
-func (n *Node) local(dir *datadir.Dir) (l nodeidentity.Local, err error) {
+func (n *Node) local(dir *datadir.Dir) (l diskadmission.Local, err error) {
 	r, err := datadir.ReplicaOf(dir.Path, Identity(n.cfg))
 	if err != nil {
 		return l, err
@@ -49,7 +49,7 @@ func (n *Node) local(dir *datadir.Dir) (l nodeidentity.Local, err error) {
 	if err != nil {
 		return l, err
 	}
-	l = nodeidentity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), LogPosition: datadir.LogPosition{Dir: dir}}
+	l = diskadmission.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), LogPosition: datadir.LogPosition{Dir: dir}}
 	l.Joining = r.State == datadir.ReplicaAdded || r.State == datadir.ReplicaLearner
 	if l.Observer {
 		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
@@ -66,19 +66,19 @@ func (n *Node) founders() (members []consensus.Member) {
 	return members
 }
 
-// nodeDir records a node's place in its data directory. It implements nodeidentity.Directory.
+// nodeDir records a node's place in its data directory. It implements diskadmission.Directory.
 type nodeDir struct {
 	*participant
 	node    int32
 	members []consensus.Member // of the log that the node has just been admitted to
 }
 
-// Found implements nodeidentity.Directory.
+// Found implements diskadmission.Directory.
 func (d *nodeDir) Found(incarnation string) error {
 	return d.dir.SetNewReplica(datadir.Replica{ID: uint64(d.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
 }
 
-// CanRun implements nodeidentity.Directory.
+// CanRun implements diskadmission.Directory.
 func (d *nodeDir) CanRun(ctx context.Context, g observer.Generation) error { return d.canJoin(ctx, g) }
 
 // addressFor returns where a new replica of g would be reached. CanRun reports the errors.
@@ -86,7 +86,7 @@ func (d *nodeDir) addressFor(g observer.Generation) string {
 	return d.backends.AddressFor(chainGeneration(g))
 }
 
-// Join implements nodeidentity.Directory.
+// Join implements diskadmission.Directory.
 func (d *nodeDir) Join(a membership.Admission) error {
 	d.keepCommitted() // the new replica cannot open the loglets of the former one
 	kept, err := d.dir.SetAsideLogs()

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/quorate/quorate/core/storage/mountcheck"
+	"github.com/quorate/quorate/core/storage/missingmount"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -39,7 +39,7 @@ func TestNoDirectoryBeginsWithoutItsDisk(t *testing.T) {
 		if tt.walDir != "" {
 			walDir = filepath.Join(root, tt.walDir)
 		}
-		disks := mountcheck.Read(fstest.MapFS{
+		disks := missingmount.Read(fstest.MapFS{
 			"proc/self/mounts": {Data: []byte("/dev/a / ext4 rw\n")},
 			"etc/fstab":        {Data: []byte("/dev/b " + filepath.Join(root, tt.missing) + " ext4\n")},
 		})

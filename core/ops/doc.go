@@ -1,4 +1,4 @@
-// Package ops holds what a running node offers to operators: the admin listener (admin), the web console (console,
+// Package ops holds what a running node offers to operators: the admin listener (httpserver), the web console (console,
 // impersonation), and the reports behind them and the metrics (status, timeseries, kafkaexporter). The packages in backup are the
 // client that backs a cluster up.
 //

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/backendenv"
 	"github.com/quorate/quorate/consensus/sdk/groups"
+	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/peers"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
@@ -39,7 +39,7 @@ var limits = consensus.Limits{
 type Backend struct {
 	exit func(code int)
 	fs   seglog.FS
-	env  backendenv.Environment
+	env  inprocesshooks.Environment
 
 	groups *groups.Table[*group]
 
@@ -65,7 +65,7 @@ var (
 func New() consensus.Backend { return newBackend(os.Exit, seglog.OS()) }
 
 // NewEmbedded is like New, for a backend that shares its process.
-func NewEmbedded(env backendenv.Environment) consensus.Backend {
+func NewEmbedded(env inprocesshooks.Environment) consensus.Backend {
 	b := newBackend(os.Exit, seglog.OS())
 	b.env = env
 	return b

@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/backendenv"
 	"github.com/quorate/quorate/consensus/sdk/groups"
+	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 )
 
 const (
@@ -29,7 +29,7 @@ var limits = consensus.Limits{
 func New() consensus.Backend { return newBackend() }
 
 // NewEmbedded is like New, for a backend that shares its process.
-func NewEmbedded(env backendenv.Environment) consensus.Backend {
+func NewEmbedded(env inprocesshooks.Environment) consensus.Backend {
 	b := newBackend()
 	if b.env = env; env.Fatal != nil {
 		b.fatal = env.Fatal
@@ -48,7 +48,7 @@ func newBackend() *backend {
 }
 
 type backend struct {
-	env     backendenv.Environment
+	env     inprocesshooks.Environment
 	fatal   func(error)                              // ends the process; tests replace it
 	openLog func(dir string, o Options) (wal, error) // opens the log of the group in dir; tests replace it
 

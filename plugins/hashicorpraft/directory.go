@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // trashFolder is the name of a group's folder while it is being removed.
@@ -26,7 +26,7 @@ func removeGroup(dataDir string, g consensus.GroupID) error {
 	if err := os.Rename(groupDir(dataDir, g), filepath.Join(dataDir, trashFolder)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := datadir.Sync(dataDir); err != nil {
+	if err := durablefs.Sync(dataDir); err != nil {
 		return err
 	}
 	return emptyTrash(dataDir)

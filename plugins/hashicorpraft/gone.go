@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/detector"
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 // failover starts an election early when the leader is known to be gone.
@@ -118,7 +118,7 @@ func (f *failover) forgetLeader(ctx context.Context, gone uint64) (settled bool)
 // absent reports whether the leader at address has closed the group or lost its process.
 func (f *failover) absent(ctx context.Context, replica uint64, address string) bool {
 	if f.forTopics { // only these groups get a reply to their preamble
-		conn, err := dialer.Within(ctx, f.timing.ElectionTimeout, func(ctx context.Context) (net.Conn, error) {
+		conn, err := dnsfallback.Within(ctx, f.timing.ElectionTimeout, func(ctx context.Context) (net.Conn, error) {
 			return f.streams.dial(ctx, address, replica, f.group)
 		})
 		switch {

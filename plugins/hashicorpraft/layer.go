@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
 
@@ -111,7 +111,7 @@ func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Con
 	if l.owner != nil {
 		replica = l.owner(address)
 	}
-	conn, err := dialer.Within(l.ctx, timeout, func(ctx context.Context) (net.Conn, error) {
+	conn, err := dnsfallback.Within(l.ctx, timeout, func(ctx context.Context) (net.Conn, error) {
 		return l.dial(ctx, string(address), replica, l.group)
 	})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/plugins/hashicorpraft/internal/raftwal"
 )
 
@@ -36,7 +36,7 @@ func openLog(dir string, o Options) (wal, error) {
 		if made == "" {
 			made = storeSegments
 		}
-		if err := datadir.WriteFile(filepath.Join(dir, storeMark), []byte(made+"\n")); err != nil {
+		if err := durablefs.WriteFile(filepath.Join(dir, storeMark), []byte(made+"\n")); err != nil {
 			return nil, fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
 		}
 	case o.LogStore != "" && o.LogStore != made:

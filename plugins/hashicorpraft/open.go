@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // firstIndex is the index of a new group's initial configuration.
@@ -39,10 +39,10 @@ func (g *group) recover() error {
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
 		return err
 	}
-	if err := datadir.Sync(g.dir); err != nil {
+	if err := durablefs.Sync(g.dir); err != nil {
 		return err
 	}
-	if err := datadir.Sync(g.b.cfg.DataDir); err != nil {
+	if err := durablefs.Sync(g.b.cfg.DataDir); err != nil {
 		return err
 	}
 	w, err := g.b.openLog(g.dir, g.b.options.of(g.spec.ID))

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/backendenv"
+	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
 
@@ -45,7 +45,7 @@ type addr string
 func (addr) Network() string  { return "tcp" }
 func (a addr) String() string { return string(a) }
 
-func listen(cfg consensus.StartConfig, env backendenv.Environment) (*streams, error) {
+func listen(cfg consensus.StartConfig, env inprocesshooks.Environment) (*streams, error) {
 	s := &streams{
 		self: cfg.ReplicaID, digest: clusterDigest(cfg.ClusterID), stall: rpcTimeout(cfg.Timing),
 		layers: map[consensus.GroupID]*layer{}, traffic: map[uint64]*traffic{},

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/backendenv"
+	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 )
 
 func listenFor(t *testing.T, cluster string) *layer {
@@ -21,7 +21,7 @@ func listenFor(t *testing.T, cluster string) *layer {
 
 func listenWith(t *testing.T, cfg consensus.StartConfig) *layer {
 	t.Helper()
-	s, err := listen(cfg, backendenv.Environment{})
+	s, err := listen(cfg, inprocesshooks.Environment{})
 	if err != nil {
 		t.Fatal(err)
 	}

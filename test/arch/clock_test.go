@@ -14,8 +14,8 @@ func TestStoredTimesAreTheClusters(t *testing.T) {
 	// Nothing expires by these.
 	harmless := paths{
 		"core/coordinator/txn/forgotten.go",           // when an abort happened, for health
-		"core/ops/admin/limits.go",                    // a duration in an atomic
-		"core/ops/admin/snapshot.go",                  // when an archive was written, for reports
+		"core/ops/httpserver/limits.go",               // a duration in an atomic
+		"core/ops/httpserver/snapshot.go",             // when an archive was written, for reports
 		"core/ops/backup",                             // runs outside the nodes
 		"core/ops/timeseries/sampler.go",              // a duration in an atomic
 		"core/replication/replica/repair/scrubber.go", // when a pass ended, for a metric

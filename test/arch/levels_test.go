@@ -14,7 +14,7 @@ func TestOnlyReplayAndMigrationKnowLowerLevels(t *testing.T) {
 	handlers := paths{
 		"cmd/quorate/cluster/upgrade.go", "core/cluster/controller/feature_level.go", "core/cluster/controller/level_consent.go",
 		"core/cluster/controller/register_broker.go", "core/cluster/controller/term.go", "core/kafka/api/18_api_versions.go",
-		"core/node/snapshotfile/export.go", "core/node/metadatarestore/plan.go",
+		"core/node/snapshotfile/export.go", "core/node/metadatarecovery/restoreplan/plan.go",
 	}
 	const level = `[\w.()]*\.FeatureLevel\b(\(\))?`
 	allowed := regexp.MustCompile(level + ` ((<|>=) metadata\.LatestFeatureLevel|[!=]= ` + level + `)`)

@@ -23,7 +23,7 @@ var rules = []rule{{
 	from: paths{"core", "!core/node"},
 	to: paths{
 		"consensus/", "plugins",
-		"!consensus/sdk/datadir", "!consensus/sdk/dialer", "!consensus/sdk/directbuffer", "!consensus/sdk/lobby",
+		"!consensus/sdk/durablefs", "!consensus/sdk/dnsfallback", "!consensus/sdk/directbuffer", "!consensus/sdk/lobby",
 		"!consensus/sdk/monotonic", "!consensus/sdk/tcpwatch", "!consensus/sdk/tlslinger", "!consensus/sdk/watched",
 	},
 	because: "a broker knows the contract but no backend, so it runs in tests without processes",

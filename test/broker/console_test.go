@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -35,9 +35,9 @@ type website struct {
 // startWebsite starts a broker whose Kafka listener needs a password, although its admin listener does not.
 func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 	t.Helper()
-	listenerConfig := admin.DefaultConfig()
+	listenerConfig := httpserver.DefaultConfig()
 	listenerConfig.Bind = "127.0.0.1:0"
-	listener, err := admin.New(listenerConfig, prometheus.NewRegistry(), testLogger(t))
+	listener, err := httpserver.New(listenerConfig, prometheus.NewRegistry(), testLogger(t))
 	must.NoError(t, err)
 	must.NoError(t, listener.Listen())
 	stopped := make(chan error, 1)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/timeseries"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -74,7 +74,7 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 		if g := all["billing"]; g.Records != 6 || !isAge(g.Age, written.Add(-time.Hour)) || g.Counted != 4 {
 			t.Errorf("billing: got %+v", g)
 		}
-		if g, ok := all["audit\xff"]; !ok || g.Lag != (lag.Lag{Counted: 2}) {
+		if g, ok := all["audit\xff"]; !ok || g.Lag != (grouplag.Lag{Counted: 2}) {
 			t.Errorf("a group at and beyond the end: got %+v", all)
 		}
 		hers, err := h.Lag(p.ctx, alice)
@@ -102,7 +102,7 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 		}
 		p.commit(t, "eos", "secret", 2, 1)
 		transact(3)
-		if got := p.lags(t).Groups["eos"].Lag; got != (lag.Lag{Records: 1, Counted: 2}) {
+		if got := p.lags(t).Groups["eos"].Lag; got != (grouplag.Lag{Records: 1, Counted: 2}) {
 			t.Errorf("got %+v", got)
 		}
 		transact(5)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -43,7 +43,7 @@ func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 func TestEveryViewHasTheSameLag(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
+	s := startScraped(t, func(c *broker.Config, _ *httpserver.Config) { c.Metrics.ShowAllNames = true })
 	s.fill(t, "t", 6, time.Now().Add(-time.Hour))
 	at := func(first, second int64) kadm.Offsets {
 		return kadm.Offsets{"t": {0: {Topic: "t", At: first}, 1: {Topic: "t", Partition: 1, At: second}}}
@@ -103,7 +103,7 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 func TestLagCountsOnlyWhatAGroupCanGet(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
+	s := startScraped(t, func(c *broker.Config, _ *httpserver.Config) { c.Metrics.ShowAllNames = true })
 	s.fill(t, "t", 1, time.Now())
 	s.commit(t, "consumers", "t", 1, 1)
 	for _, queue := range []string{"strict", "lax"} {

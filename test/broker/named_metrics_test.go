@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -24,13 +24,13 @@ type scraped struct {
 	admins []string
 }
 
-func startScraped(t *testing.T, change func(*broker.Config, *admin.Config)) *scraped {
+func startScraped(t *testing.T, change func(*broker.Config, *httpserver.Config)) *scraped {
 	s := &scraped{}
 	s.pair = startPair(t, func(c *broker.Config) {
-		cfg := admin.DefaultConfig()
+		cfg := httpserver.DefaultConfig()
 		cfg.Bind = "127.0.0.1:0"
 		change(c, &cfg)
-		listener, err := admin.New(cfg, prometheus.NewRegistry(), testLogger(t))
+		listener, err := httpserver.New(cfg, prometheus.NewRegistry(), testLogger(t))
 		must.NoError(t, err)
 		must.NoError(t, listener.Listen())
 		ctx, stop := context.WithCancel(context.Background())
@@ -82,7 +82,9 @@ func (s *scraped) expect(t *testing.T, node int, path string, change func(*http.
 
 func TestMetricsOfTopicsAndGroups(t *testing.T) {
 	t.Parallel()
-	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics = broker.Metrics{MaxTopics: 2, ShowAllNames: true} })
+	s := startScraped(t, func(c *broker.Config, _ *httpserver.Config) {
+		c.Metrics = broker.Metrics{MaxTopics: 2, ShowAllNames: true}
+	})
 	for node := 1; node <= 2; node++ {
 		s.expect(t, node, "/metrics/cluster", nil, http.StatusOK,
 			`kafka_brokers 2`, `kafka_broker_info{address="kafka.invalid:9092",id="2"} 1`, `kafka_topic_partitions{topic="orders"} 2`,
@@ -129,21 +131,21 @@ func TestScrapersSeeWhatTheyMayDescribe(t *testing.T) {
 	}
 	t.Run("an open listener, where Kafka clients must log in", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(_ *broker.Config, a *admin.Config) { a.Authorize = true })
+		s := startScraped(t, func(_ *broker.Config, a *httpserver.Config) { a.Authorize = true })
 		s.setACLs(t, allow("User:*")...)
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `!orders`, `quorate_omitted_topics{reason="hidden"} 3`)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `kafka_brokers 2`, `!orders`, `!billing`)
 	})
 	t.Run("the same without ACLs", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Static[settings.Authorizer] = "false" })
+		s := startScraped(t, func(c *broker.Config, _ *httpserver.Config) { c.Static[settings.Authorizer] = "false" })
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `!orders`)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `kafka_brokers 2`, `!orders`, `!billing`, `quorate_cluster_hidden_topics 3`,
 			`quorate_cluster_scrape_complete 0`, unsurveyed)
 	})
 	t.Run("anonymous clients", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(c *broker.Config, a *admin.Config) {
+		s := startScraped(t, func(c *broker.Config, a *httpserver.Config) {
 			c.Listeners[0].SASL, a.Authorize, a.Anonymous = nil, true, true
 		})
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `!orders`, unsurveyed)
@@ -154,7 +156,7 @@ func TestScrapersSeeWhatTheyMayDescribe(t *testing.T) {
 	})
 	t.Run("users", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(_ *broker.Config, a *admin.Config) { a.Authenticate = true })
+		s := startScraped(t, func(_ *broker.Config, a *httpserver.Config) { a.Authenticate = true })
 		s.addUsers(t)
 		s.setACLs(t, allow(alice.Principal)...)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusUnauthorized)

@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // Scripts that kill and start the nodes of a cluster with consensus topics.
@@ -65,7 +65,7 @@ func topicsAddress(ts *testscript.TestScript, n *lab.Node, backend string) (addr
 		resp, err := http.DefaultClient.Do(req)
 		ts.Check(err)
 		defer resp.Body.Close()
-		var status admin.ReplicationStatus
+		var status httpserver.ReplicationStatus
 		ts.Check(json.NewDecoder(resp.Body).Decode(&status))
 		for _, o := range status.Offers {
 			if o.Backend == backend {

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -61,7 +61,7 @@ func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 				}
 			}
 			for id, got := range restoreOn(ctx, c, map[int][]string{1: {"--file", file}, 2: {"--file", file}, 3: {"--file", file}}) {
-				var report metadatarestore.Report
+				var report restoreplan.Report
 				if err := json.Unmarshal([]byte(got.stdout), &report); err != nil || got.err != nil {
 					t.Fatalf("node %d: %v, %v\n%s", id, got.err, err, got.stderr)
 				}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -238,7 +238,7 @@ func TestSwitchToALeaderThatCannotBegin(t *testing.T) {
 
 	s, err := leader.Consensus(ctx)
 	must.NoError(t, err)
-	old := s.Backends[slices.IndexFunc(s.Backends, func(b admin.BackendStatus) bool { return b.Name == from.name })].Plugin.PID
+	old := s.Backends[slices.IndexFunc(s.Backends, func(b httpserver.BackendStatus) bool { return b.Name == from.name })].Plugin.PID
 	must.NoError(t, syscall.Kill(old, syscall.SIGSTOP))
 	from.order(t, "no-start") // which also releases the hand-over
 	must.NoError(t, syscall.Kill(old, syscall.SIGKILL))

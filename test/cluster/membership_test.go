@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -47,7 +47,7 @@ func awaitMembers(ctx context.Context, t *testing.T, nodes []*lab.Node, brokers 
 	return replicas
 }
 
-func members(s admin.ConsensusStatus) string {
+func members(s httpserver.ConsensusStatus) string {
 	var out []string
 	for _, m := range s.Config.Members {
 		out = append(out, fmt.Sprintf("%s %d of node %d", m.Role, m.Replica, m.Broker))

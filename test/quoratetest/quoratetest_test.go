@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/quoratetest"
 	"github.com/quorate/quorate/test/slow"
@@ -162,7 +162,7 @@ func TestApplicationSurvivesFaults(t *testing.T) {
 		for _, mechanism := range []string{"isr", backend} {
 			t.Run(backend+"/"+mechanism, func(t *testing.T) {
 				a := startApp(t, quoratetest.Config{Nodes: 3, Backend: backend, Settings: map[string]string{"quorate.replication": mechanism}})
-				report, err := replicationstatus.Ask(a.ctx, a.producer, "orders")
+				report, err := logletstatus.Ask(a.ctx, a.producer, "orders")
 				must.NoError(t, err)
 				if now := report.Topics["orders"].Of(0).Now; now != mechanism {
 					t.Fatalf("the topic starts on %s", now)

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/backendenv"
+	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/plugins/etcdraft"
@@ -20,7 +20,7 @@ import (
 )
 
 // backends can run in the test's process.
-var backends = map[string]func(backendenv.Environment) consensus.Backend{
+var backends = map[string]func(inprocesshooks.Environment) consensus.Backend{
 	EtcdRaft:      etcdraft.NewEmbedded,
 	HashicorpRaft: hashicorpraft.NewEmbedded,
 }
@@ -40,7 +40,7 @@ type run struct {
 func startRun(cfg configs.Config, dial func(context.Context, string) (net.Conn, error), log *slog.Logger) *run {
 	ctx, stop := context.WithCancelCause(context.Background())
 	r := &run{id: cfg.Node.ID, stop: stop, ended: make(chan struct{})}
-	env := backendenv.Environment{Log: log, Dial: dial, Fatal: r.fail}
+	env := inprocesshooks.Environment{Log: log, Dial: dial, Fatal: r.fail}
 	opts := node.Options{
 		Version: "quoratetest", BuiltIn: builtIn, Dial: dial,
 		Ready: func() { r.serving.Store(true) },
@@ -68,7 +68,7 @@ func (r *run) serve(ctx context.Context, cfg configs.Config, opts node.Options, 
 			err = n.Run(ctx)
 		}
 		r.serving.Store(false)
-		again, ok := errors.AsType[*nodeidentity.RestartError](err)
+		again, ok := errors.AsType[*diskadmission.RestartError](err)
 		if !ok {
 			return err
 		}

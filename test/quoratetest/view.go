@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // brokers are connections to single nodes, by their ids.
@@ -22,7 +22,7 @@ func (b brokers) view(ctx context.Context) (view, error) {
 	v := view{}
 	for id, broker := range b {
 		req := kmsg.NewPtrMetadataRequest()
-		replicationstatus.Request(req)
+		logletstatus.Request(req)
 		var err error
 		if v[id], err = req.RequestWith(ctx, broker); err != nil {
 			return nil, fmt.Errorf("ask node %d for metadata: %w", id, err)
@@ -81,7 +81,7 @@ func (v view) settled() error {
 		if v[m.ControllerID] == nil {
 			return fmt.Errorf("node %d knows no controller", id)
 		}
-		report, err := replicationstatus.Read(m)
+		report, err := logletstatus.Read(m)
 		if err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (v view) settled() error {
 	return nil
 }
 
-func (v view) settledPartition(topic string, p kmsg.MetadataResponseTopicPartition, r replicationstatus.Topic) error {
+func (v view) settledPartition(topic string, p kmsg.MetadataResponseTopicPartition, r logletstatus.Topic) error {
 	live := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return v[id] == nil })
 	if len(live) == 0 {
 		return nil

@@ -42,7 +42,7 @@ const (
 	// The packages that records and metadata pass through, in which goroutines share state.
 	concurrent = " ./core/cluster/... ./core/coordinator/... ./core/kafka/... ./core/replication/... ./core/storage/... ./consensus/... ./plugins/... ./test/broker"
 	// The storage packages, and the others in which the build tag portable selects a fallback.
-	portable = " ./core/storage/... ./core/node/datadir ./consensus/consensustest/faultproxy ./consensus/sdk/seglog ./consensus/sdk/datadir ./consensus/sdk/directbuffer ./cmd/internal/tempdir ./cmd/quorate/compare"
+	portable = " ./core/storage/... ./core/node/datadir ./consensus/consensustest/faultproxy ./consensus/sdk/seglog ./consensus/sdk/durablefs ./consensus/sdk/directbuffer ./cmd/internal/tempdir ./cmd/quorate/compare"
 )
 
 var stages = []stage{

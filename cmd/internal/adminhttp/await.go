@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // awaitPause is the polling interval of AwaitStatuses.
@@ -14,7 +14,7 @@ const awaitPause = 250 * time.Millisecond
 
 // AwaitStatuses asks the nodes until done accepts their answers or --timeout has passed, and reports which came first.
 // It fails if no node answers.
-func (n *Nodes) AwaitStatuses(cmd *cobra.Command, done func([]admin.ConsensusStatus) bool) (reached bool, err error) {
+func (n *Nodes) AwaitStatuses(cmd *cobra.Command, done func([]httpserver.ConsensusStatus) bool) (reached bool, err error) {
 	defer cmd.SetErr(cmd.ErrOrStderr())
 	cmd.SetErr(io.Discard) // every poll would name the same absent nodes
 	timeout := time.After(n.timeout)

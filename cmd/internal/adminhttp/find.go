@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 const (
@@ -31,7 +31,7 @@ const (
 )
 
 // askOthers returns the answers of the nodes that the brokers at bootstrap know, and that have not been asked yet.
-func (n *Nodes) askOthers(ctx context.Context, bootstrap []string, known []admin.ConsensusStatus) ([]Answer, error) {
+func (n *Nodes) askOthers(ctx context.Context, bootstrap []string, known []httpserver.ConsensusStatus) ([]Answer, error) {
 	timeout := min(n.timeout, findTimeout)
 	others := &Nodes{cmd: n.cmd, timeout: timeout, https: n.https, tls: n.tls, login: n.login}
 	brokers := kafka.Connection{Bootstrap: bootstrap, Timeout: timeout, TLS: n.tls, Login: n.login}
@@ -58,12 +58,12 @@ func (n *Nodes) bootstrap() []string {
 }
 
 // findLeader looks for the leader that a node knows of, among the nodes that have not been asked.
-func (n *Nodes) findLeader(ctx context.Context, known admin.ConsensusStatus) (Answer, bool) {
+func (n *Nodes) findLeader(ctx context.Context, known httpserver.ConsensusStatus) (Answer, bool) {
 	bootstrap := n.bootstrap()
 	if bootstrap == nil {
 		return Answer{}, false
 	}
-	others, _ := n.askOthers(ctx, bootstrap, []admin.ConsensusStatus{known}) // without it, the caller asks for the address
+	others, _ := n.askOthers(ctx, bootstrap, []httpserver.ConsensusStatus{known}) // without it, the caller asks for the address
 	for _, a := range others {
 		if a.Status.Replica.Role == leaderReady && a.Status.Replica.Leader == known.Replica.Leader {
 			return a, true
@@ -73,23 +73,23 @@ func (n *Nodes) findLeader(ctx context.Context, known admin.ConsensusStatus) (An
 }
 
 // withoutObservers keeps a large cluster's table short. If only observers answered, one of them stands for all.
-func withoutObservers(found []admin.ConsensusStatus) []admin.ConsensusStatus {
-	members := slices.DeleteFunc(slices.Clone(found), admin.ConsensusStatus.IsObserver)
+func withoutObservers(found []httpserver.ConsensusStatus) []httpserver.ConsensusStatus {
+	members := slices.DeleteFunc(slices.Clone(found), httpserver.ConsensusStatus.IsObserver)
 	if len(members) == 0 {
 		return found[:min(1, len(found))]
 	}
 	return members
 }
 
-func knownObserver(statuses []admin.ConsensusStatus, node int32) bool {
-	return slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool {
+func knownObserver(statuses []httpserver.ConsensusStatus, node int32) bool {
+	return slices.ContainsFunc(statuses, func(s httpserver.ConsensusStatus) bool {
 		return slices.ContainsFunc(s.Observers, func(o switchstatus.Observer) bool { return o.Broker == node })
 	})
 }
 
 // adminAddresses returns the admin listeners of the live brokers that are not known yet, except those of known observers.
 // It returns those that it could find even with an error.
-func adminAddresses(ctx context.Context, adm *kadm.Client, known []admin.ConsensusStatus) ([]string, error) {
+func adminAddresses(ctx context.Context, adm *kadm.Client, known []httpserver.ConsensusStatus) ([]string, error) {
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
 		return nil, clienterror.Explain(err, "")
@@ -138,34 +138,34 @@ func onLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-func hasNode(statuses []admin.ConsensusStatus, node int32) bool {
-	return slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Node == node })
+func hasNode(statuses []httpserver.ConsensusStatus, node int32) bool {
+	return slices.ContainsFunc(statuses, func(s httpserver.ConsensusStatus) bool { return s.Node == node })
 }
 
 // belongs reports whether a node may be shown with the known ones. The admin and bootstrap addresses can lead to
 // different clusters, which have no member in common.
-func belongs(s admin.ConsensusStatus, known []admin.ConsensusStatus) bool {
-	return !slices.ContainsFunc(known, func(k admin.ConsensusStatus) bool {
-		shared := slices.ContainsFunc(k.Config.Members, func(m admin.Member) bool { return slices.Contains(s.Config.Members, m) })
+func belongs(s httpserver.ConsensusStatus, known []httpserver.ConsensusStatus) bool {
+	return !slices.ContainsFunc(known, func(k httpserver.ConsensusStatus) bool {
+		shared := slices.ContainsFunc(k.Config.Members, func(m httpserver.Member) bool { return slices.Contains(s.Config.Members, m) })
 		return !shared && len(k.Config.Members) > 0 && len(s.Config.Members) > 0
 	})
 }
 
 // complete reports whether every member of the metadata log has answered.
-func complete(statuses []admin.ConsensusStatus) bool {
+func complete(statuses []httpserver.ConsensusStatus) bool {
 	if len(statuses) == 0 || len(statuses[0].Config.Members) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(statuses[0].Config.Members, func(m admin.Member) bool { return !hasNode(statuses, m.Broker) })
+	return !slices.ContainsFunc(statuses[0].Config.Members, func(m httpserver.Member) bool { return !hasNode(statuses, m.Broker) })
 }
 
 // Statuses returns the answers of the listed nodes, and reports the others on stderr. It looks for further nodes if none
 // answers, or if all are wanted. restSilent reports that as many nodes were silent as members are missing.
-func (n *Nodes) Statuses(cmd *cobra.Command, wantAll bool) (statuses []admin.ConsensusStatus, restSilent bool, err error) {
+func (n *Nodes) Statuses(cmd *cobra.Command, wantAll bool) (statuses []httpserver.ConsensusStatus, restSilent bool, err error) {
 	return n.statuses(cmd, wantAll, n.bootstrap())
 }
 
-func (n *Nodes) statuses(cmd *cobra.Command, wantAll bool, bootstrap []string) (statuses []admin.ConsensusStatus, restSilent bool, err error) {
+func (n *Nodes) statuses(cmd *cobra.Command, wantAll bool, bootstrap []string) (statuses []httpserver.ConsensusStatus, restSilent bool, err error) {
 	patience := n.timeout
 	if bootstrap != nil { // if the listed nodes hang, the brokers lead to others
 		patience = min(patience, stragglerWait)
@@ -190,12 +190,12 @@ func (n *Nodes) statuses(cmd *cobra.Command, wantAll bool, bootstrap []string) (
 		if err != nil {
 			problems = append(problems, fmt.Errorf("find further nodes through %s: %w", cli.BootstrapVariable, err))
 		}
-		var found []admin.ConsensusStatus
+		var found []httpserver.ConsensusStatus
 		for _, a := range others {
 			found = append(found, a.Status)
 		}
 		found = withoutObservers(found)
-		slices.SortFunc(found, func(a, b admin.ConsensusStatus) int { return cmp.Compare(a.Node, b.Node) })
+		slices.SortFunc(found, func(a, b httpserver.ConsensusStatus) int { return cmp.Compare(a.Node, b.Node) })
 		statuses = append(statuses, found...)
 	}
 	if len(statuses) == 0 && cutShort { // there are no others, so the listed nodes get the whole --timeout
@@ -204,7 +204,7 @@ func (n *Nodes) statuses(cmd *cobra.Command, wantAll bool, bootstrap []string) (
 	if len(statuses) == 0 {
 		return nil, false, askErr
 	}
-	missing := len(slices.DeleteFunc(slices.Clone(statuses[0].Config.Members), func(m admin.Member) bool { return hasNode(statuses, m.Broker) }))
+	missing := len(slices.DeleteFunc(slices.Clone(statuses[0].Config.Members), func(m httpserver.Member) bool { return hasNode(statuses, m.Broker) }))
 	for _, problem := range problems {
 		if silence, ok := errors.AsType[silenceError](problem); ok && missing > 0 { // the address is probably that member's
 			problem = silence.cause

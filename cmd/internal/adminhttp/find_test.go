@@ -3,7 +3,7 @@ package adminhttp
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 func TestReachableAdmin(t *testing.T) {
@@ -25,11 +25,11 @@ func TestReachableAdmin(t *testing.T) {
 }
 
 func TestNodesOfAnotherClusterAreLeftOut(t *testing.T) {
-	with := func(address string) admin.ConsensusStatus {
-		return admin.ConsensusStatus{Config: admin.Configuration{Members: []admin.Member{{Replica: 1, Broker: 1, Address: address}}}}
+	with := func(address string) httpserver.ConsensusStatus {
+		return httpserver.ConsensusStatus{Config: httpserver.Configuration{Members: []httpserver.Member{{Replica: 1, Broker: 1, Address: address}}}}
 	}
-	known := []admin.ConsensusStatus{with("a:7101")}
-	if !belongs(with("a:7101"), known) || !belongs(admin.ConsensusStatus{}, known) || !belongs(with("b:7101"), nil) {
+	known := []httpserver.ConsensusStatus{with("a:7101")}
+	if !belongs(with("a:7101"), known) || !belongs(httpserver.ConsensusStatus{}, known) || !belongs(with("b:7101"), nil) {
 		t.Error("a node that may be of the same cluster is left out")
 	}
 	if belongs(with("b:7101"), known) {
@@ -38,11 +38,11 @@ func TestNodesOfAnotherClusterAreLeftOut(t *testing.T) {
 }
 
 func TestWithoutObservers(t *testing.T) {
-	observer := admin.ConsensusStatus{Node: 4, Replica: admin.ReplicaStatus{Role: "observer"}}
-	if got := withoutObservers([]admin.ConsensusStatus{observer, {Node: 1}, observer}); len(got) != 1 || got[0].Node != 1 {
+	observer := httpserver.ConsensusStatus{Node: 4, Replica: httpserver.ReplicaStatus{Role: "observer"}}
+	if got := withoutObservers([]httpserver.ConsensusStatus{observer, {Node: 1}, observer}); len(got) != 1 || got[0].Node != 1 {
 		t.Errorf("got %+v, want only the member", got)
 	}
-	if got := withoutObservers([]admin.ConsensusStatus{observer, observer}); len(got) != 1 {
+	if got := withoutObservers([]httpserver.ConsensusStatus{observer, observer}); len(got) != 1 {
 		t.Errorf("got %+v, want one observer, because no member answered", got)
 	}
 }

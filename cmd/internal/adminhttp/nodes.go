@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -124,7 +124,7 @@ func (n *Nodes) dialer() (http.RoundTripper, string, error) {
 // Answer is the status that one admin listener reported.
 type Answer struct {
 	Address string
-	Status  admin.ConsensusStatus
+	Status  httpserver.ConsensusStatus
 	err     error
 }
 
@@ -279,7 +279,7 @@ func (e silenceError) Unwrap() error { return e.cause }
 
 // refusal turns a node's refusal into a readable message.
 func refusal(address, status string, content []byte) error {
-	var e admin.ConsensusError
+	var e httpserver.ConsensusError
 	if err := json.Unmarshal(content, &e); err != nil || e.Message == "" {
 		return fmt.Errorf("%s responded with %s; is --admin the address of an admin listener?", address, status)
 	}

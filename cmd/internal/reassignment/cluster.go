@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -76,7 +76,7 @@ type refused struct{ error }
 // isRefusal reports whether repeating the request would not help.
 func isRefusal(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
-	return (ok && !code.Retriable) || errors.Is(err, replicationstatus.ErrHiddenTopics) || errors.As(err, new(refused))
+	return (ok && !code.Retriable) || errors.Is(err, logletstatus.ErrHiddenTopics) || errors.As(err, new(refused))
 }
 
 // status reads the brokers, the throttle and the reassignments.
@@ -175,12 +175,12 @@ func readPartitions(ctx context.Context, broker kmsg.Requestor, topics []string)
 	for _, name := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	replicationstatus.Request(req)
+	logletstatus.Request(req)
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
-	report, err := replicationstatus.Read(resp)
+	report, err := logletstatus.Read(resp)
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +190,7 @@ func readPartitions(ctx context.Context, broker kmsg.Requestor, topics []string)
 			return nil, err
 		}
 		for _, p := range t.Partitions {
-			consensus := report.Topics[*t.Topic].Mechanism() != replicationstatus.InSyncReplicas
+			consensus := report.Topics[*t.Topic].Mechanism() != logletstatus.InSyncReplicas
 			partitions[key{*t.Topic, p.Partition}] = partition{p.Leader, p.LeaderEpoch, p.Replicas, p.ISR, consensus}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/humanize"
@@ -81,7 +81,7 @@ func (d draining) plan(s *snapshot) ([]balance.Move, error) {
 
 // begin warns of what the drain costs, and cordons the brokers.
 func (d draining) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
-	if err := r.cluster.ask(ctx, "drain "+d.String(), replicationstatus.CheckAllVisible); err != nil {
+	if err := r.cluster.ask(ctx, "drain "+d.String(), logletstatus.CheckAllVisible); err != nil {
 		return err
 	}
 	narrowed, shrunk := 0, 0

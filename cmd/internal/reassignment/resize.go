@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
@@ -77,9 +77,9 @@ func (z resize) checkSettings(described map[string]kmsg.DescribeConfigsResponseR
 			z.topic, settings.MinISR, minISR, humanize.Plural(z.replicas, "replica"), z.topic, settings.MinISR, z.replicas)
 	}
 	backend := own(settings.Replication)
-	if err := metadata.CheckReplicas(z.replicas, 0); err != nil && backend != "" && backend != replicationstatus.InSyncReplicas {
+	if err := metadata.CheckReplicas(z.replicas, 0); err != nil && backend != "" && backend != logletstatus.InSyncReplicas {
 		return fmt.Errorf("%s has %s=%s, and %w; choose such a number, or first run quorate topic alter %s --config %s=%s",
-			z.topic, settings.Replication, backend, err, z.topic, settings.Replication, replicationstatus.InSyncReplicas)
+			z.topic, settings.Replication, backend, err, z.topic, settings.Replication, logletstatus.InSyncReplicas)
 	}
 	return nil
 }

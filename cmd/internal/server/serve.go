@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/storage/mountcheck"
+	"github.com/quorate/quorate/core/storage/missingmount"
 )
 
 // NewServe returns the serve command. program is how quorate was invoked, for the greeting of --dev.
@@ -93,7 +93,7 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 				opts.InProcess = newBackend()
 			}
 			return withDataDir(cfg, src, func(cfg configs.Config) error {
-				if err := node.CheckMounts(cfg, mountcheck.System()); err != nil && !allowUnmounted {
+				if err := node.CheckMounts(cfg, missingmount.System()); err != nil && !allowUnmounted {
 					return cli.Exit(consensus.ExitConfig, err)
 				}
 				a := &addressPrinter{out: d.stdout, json: format == "json", dev: dev, program: program, dataDir: cfg.Node.DataDir, announce: announce}
@@ -136,7 +136,7 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 		if n, err = node.New(cfg, opts, log); err == nil {
 			err = runNode(ctx, n, src, log)
 		}
-		again, ok := errors.AsType[*nodeidentity.RestartError](err)
+		again, ok := errors.AsType[*diskadmission.RestartError](err)
 		if !ok {
 			return nodeError(err)
 		}

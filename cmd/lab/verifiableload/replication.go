@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -16,7 +16,7 @@ const (
 	// ReplicationSetting is the topic setting that chooses the mechanism.
 	ReplicationSetting = "quorate.replication"
 	// ISR is its value for in-sync replicas. Any other value names a backend.
-	ISR = replicationstatus.InSyncReplicas
+	ISR = logletstatus.InSyncReplicas
 )
 
 const (
@@ -120,9 +120,9 @@ func (r Replication) fallenBack(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-func (r Replication) ask(ctx context.Context) (replicationstatus.Topic, error) {
+func (r Replication) ask(ctx context.Context) (logletstatus.Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	report, err := replicationstatus.Ask(ctx, r.Client, r.Topic)
+	report, err := logletstatus.Ask(ctx, r.Client, r.Topic)
 	return report.Topics[r.Topic], err
 }

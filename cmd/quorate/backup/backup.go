@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/clusterclient"
 	"github.com/quorate/quorate/core/ops/backup/repository"
 	"github.com/quorate/quorate/core/parse"
-	"github.com/quorate/quorate/core/storage/mountcheck"
+	"github.com/quorate/quorate/core/storage/missingmount"
 	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
@@ -87,7 +87,7 @@ func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*reposito
 
 // prepare makes a missing directory, but not its parent, which may be a missing mount.
 func prepare(dir string) error {
-	if err := mountcheck.System().CheckNew(dir); err != nil {
+	if err := missingmount.System().CheckNew(dir); err != nil {
 		return err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminrpc"
@@ -131,7 +131,7 @@ func isEmpty(ctx context.Context, client *kgo.Client, broker int32) bool {
 	details, err := adminclient.LookupTopics(ctx, kadm.NewClient(client))
 	empty := err == nil && details.Error() == nil
 	details.EachPartition(func(p kadm.PartitionDetail) { empty = empty && !slices.Contains(p.Replicas, broker) })
-	return empty && replicationstatus.CheckAllVisible(ctx, client) == nil
+	return empty && logletstatus.CheckAllVisible(ctx, client) == nil
 }
 
 // follow starts the scrub on each broker, and returns when all have ended or failed.

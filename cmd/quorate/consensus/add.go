@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -35,7 +35,7 @@ command: it adds itself when it starts with cluster/join: true.`,
 			if !cmd.Flags().Changed("broker") {
 				broker = int32(id)
 			}
-			return changeMember(cmd, nodes, "added as a learner", admin.MemberChange{
+			return changeMember(cmd, nodes, "added as a learner", httpserver.MemberChange{
 				Op: "add", Replica: id, Broker: broker, Address: at.String(),
 			})
 		},

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 func changeByID(cmd *cobra.Command, nodes *adminhttp.Nodes, arg, op, done string) error {
@@ -18,7 +18,7 @@ func changeByID(cmd *cobra.Command, nodes *adminhttp.Nodes, arg, op, done string
 	if err != nil {
 		return err
 	}
-	return changeMember(cmd, nodes, done, admin.MemberChange{Op: op, Replica: id})
+	return changeMember(cmd, nodes, done, httpserver.MemberChange{Op: op, Replica: id})
 }
 
 func replicaID(arg string) (uint64, error) {
@@ -30,17 +30,17 @@ func replicaID(arg string) (uint64, error) {
 }
 
 // changeMember makes one change to the membership that the leader currently reports.
-func changeMember(cmd *cobra.Command, nodes *adminhttp.Nodes, done string, change admin.MemberChange) error {
+func changeMember(cmd *cobra.Command, nodes *adminhttp.Nodes, done string, change httpserver.MemberChange) error {
 	leader, err := nodes.Leader(cmd.Context())
 	if err != nil {
 		return err
 	}
-	req := admin.MembersRequest{ConfigIndex: leader.Status.Config.Index, Changes: []admin.MemberChange{change}}
-	var now admin.Configuration
+	req := httpserver.MembersRequest{ConfigIndex: leader.Status.Config.Index, Changes: []httpserver.MemberChange{change}}
+	var now httpserver.Configuration
 	if err := nodes.Post(cmd.Context(), leader.Address, "/consensus/members", req, &now); err != nil {
 		return err
 	}
-	wasMember := slices.ContainsFunc(leader.Status.Config.Members, func(m admin.Member) bool { return m.Replica == change.Replica })
+	wasMember := slices.ContainsFunc(leader.Status.Config.Members, func(m httpserver.Member) bool { return m.Replica == change.Replica })
 	if change.Op == "remove" && !wasMember {
 		done = "is not a member, so only its broker is left to remove, with quorate broker unregister"
 	}
@@ -49,7 +49,7 @@ func changeMember(cmd *cobra.Command, nodes *adminhttp.Nodes, done string, chang
 }
 
 // count formats the membership, as in "3 voters and 1 learner".
-func count(c admin.Configuration) string {
+func count(c httpserver.Configuration) string {
 	voters, others := 0, 0
 	for _, m := range c.Members {
 		if m.Role == "voter" {

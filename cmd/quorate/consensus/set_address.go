@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -26,7 +26,7 @@ change consensus/peer/advertise in its config file, and start it at the new addr
 			if err != nil {
 				return err
 			}
-			return changeMember(cmd, nodes, "is at "+at.String()+" now", admin.MemberChange{
+			return changeMember(cmd, nodes, "is at "+at.String()+" now", httpserver.MemberChange{
 				Op: "set-address", Replica: id, Address: at.String(),
 			})
 		},

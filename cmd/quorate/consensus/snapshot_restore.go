@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/metadatarecovery"
-	"github.com/quorate/quorate/core/storage/mountcheck"
+	"github.com/quorate/quorate/core/storage/missingmount"
 )
 
 // dryRunWait is how long a dry run waits for the other nodes by default.
@@ -91,7 +91,7 @@ node knows.`,
 		if slices.Contains(f.Without, cfg.Node.ID) {
 			return cli.Usagef("--without names node %d, which is this node", cfg.Node.ID)
 		}
-		if err := node.CheckMounts(cfg, mountcheck.System()); err != nil && !allowUnmounted {
+		if err := node.CheckMounts(cfg, missingmount.System()); err != nil && !allowUnmounted {
 			return cli.Exit(consensus.ExitConfig, err)
 		}
 		f.Runner = n.runner

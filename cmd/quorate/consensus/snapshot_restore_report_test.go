@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -25,7 +25,7 @@ func TestRestoreNamesTheIncarnationOnlyWhereItIsNeeded(t *testing.T) {
 func TestDryRunListsDoubtfulDeletions(t *testing.T) {
 	report := restoreText{
 		DryRun: true, File: "metadata.qa",
-		Doubts: []metadatarestore.DoubtfulDeletion{{Partition: "orders-0", Node: 1, From: 0, End: 15}},
+		Doubts: []restoreplan.DoubtfulDeletion{{Partition: "orders-0", Node: 1, From: 0, End: 15}},
 	}
 	var got strings.Builder
 	must.NoError(t, report.print(&got))

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/ops/admin"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/core/ops/httpserver"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 func newStatus(nodes *adminhttp.Nodes) *cobra.Command {
@@ -53,7 +53,7 @@ as the leader sees it: in sync, catching up, no answer, silent, or never heard f
 			if err != nil {
 				return err
 			}
-			switched, err = nodes.AwaitStatuses(cmd, func(all []admin.ConsensusStatus) bool {
+			switched, err = nodes.AwaitStatuses(cmd, func(all []httpserver.ConsensusStatus) bool {
 				refused = refusedReloads(all)
 				return hasSwitched(all, wanted)
 			})
@@ -92,7 +92,7 @@ func identify(backend string) (string, error) {
 
 // hasSwitched reports whether a backend keeps the metadata log, by its own name, that in the config file or its checksum,
 // and no switch is open.
-func hasSwitched(statuses []admin.ConsensusStatus, backend string) bool {
+func hasSwitched(statuses []httpserver.ConsensusStatus, backend string) bool {
 	s := bestInformed(statuses)
 	names := []string{s.Backend, s.Name, configs.SectionOf(s.Name)}
 	if !configs.IsBuiltIn(s.Name) { // a copy of quorate can be a plugin too
@@ -107,7 +107,7 @@ var statusHeader = []string{
 
 // statusRows returns a row for each node that answered. If the leader answered, it adds a row for
 // each other replica that the leader reports.
-func statusRows(statuses []admin.ConsensusStatus, restSilent bool) [][]any {
+func statusRows(statuses []httpserver.ConsensusStatus, restSilent bool) [][]any {
 	var rows [][]any
 	var commit uint64
 	asked := map[uint64]bool{} // by replica
@@ -131,7 +131,7 @@ func statusRows(statuses []admin.ConsensusStatus, restSilent bool) [][]any {
 	return rows
 }
 
-func statusRow(s admin.ConsensusStatus, commit uint64) []any {
+func statusRow(s httpserver.ConsensusStatus, commit uint64) []any {
 	r := s.Replica
 	if s.IsObserver() {
 		return observerRow(switchstatus.Observer{Broker: s.Node, Replica: observerReplica(s), Applied: r.AppliedIndex}, commit, "running")
@@ -143,14 +143,14 @@ func statusRow(s admin.ConsensusStatus, commit uint64) []any {
 	fromPlugin := func(n uint64) any { return output.If(s.Error == "", n) }
 	return []any{
 		s.Node, replicaOn(s), r.Role, fromPlugin(r.Term), fromPlugin(r.LastIndex), fromPlugin(r.CommitIndex),
-		r.AppliedIndex, output.Number(lag.Entries(r.AppliedIndex, commit)), fromPlugin(drops),
+		r.AppliedIndex, output.Number(grouplag.Entries(r.AppliedIndex, commit)), fromPlugin(drops),
 		backendCell{s.Backend, s.Version},
 		short(s.Plugin.SHA256), output.If(s.Plugin.PID > 0, s.Plugin.PID), s.Plugin.Restarts, pluginState(s.Plugin),
 		milliseconds(s.Plugin.HopP50), milliseconds(s.Plugin.HopP99), milliseconds(s.Plugin.CommitP99), milliseconds(s.Plugin.FsyncP99),
 	}
 }
 
-func pluginState(p admin.PluginStatus) string {
+func pluginState(p httpserver.PluginStatus) string {
 	switch {
 	case p.CrashLoop:
 		return p.State + " (crash loop)"
@@ -163,7 +163,7 @@ func pluginState(p admin.PluginStatus) string {
 }
 
 // replicaOn returns the id of a node's newest replica. It equals the node id until the node loses a disk.
-func replicaOn(s admin.ConsensusStatus) any {
+func replicaOn(s httpserver.ConsensusStatus) any {
 	var id uint64
 	for _, m := range s.Config.Members {
 		if m.Broker == s.Node {
@@ -177,7 +177,7 @@ func replicaOn(s admin.ConsensusStatus) any {
 }
 
 // peerRows describes replicas that were not asked, as far as the leader knows.
-func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool, silent bool) [][]any {
+func peerRows(leader httpserver.ConsensusStatus, asked map[uint64]bool, silent bool) [][]any {
 	var rows [][]any
 	for _, p := range leader.Peers {
 		if asked[p.Replica] {
@@ -190,7 +190,7 @@ func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool, silent bool) 
 			}
 		}
 		known := p.Match > 0 // a new leader starts from zero
-		last, behind := output.If(known, p.Match), output.If(known, lag.Entries(p.Match, leader.Replica.LastIndex))
+		last, behind := output.If(known, p.Match), output.If(known, grouplag.Entries(p.Match, leader.Replica.LastIndex))
 		state := peerState(p, leader.Replica.CommitIndex, silent)
 		rows = append(rows, []any{node, p.Replica, role, "-", last, "-", "-", behind, p.Dropped, "-", "-", "-", "-", state, "-", "-", "-", "-"})
 	}
@@ -202,12 +202,12 @@ const maxObserverRows = 7
 
 // observerRows describes the observers that were not asked, as far as the leader knows. In a large cluster only the
 // line below the table lists them.
-func observerRows(leader admin.ConsensusStatus, asked []admin.ConsensusStatus) (rows [][]any) {
+func observerRows(leader httpserver.ConsensusStatus, asked []httpserver.ConsensusStatus) (rows [][]any) {
 	if len(leader.Observers) > maxObserverRows {
 		return nil
 	}
 	for _, o := range leader.Observers {
-		if slices.ContainsFunc(asked, func(s admin.ConsensusStatus) bool { return s.Node == o.Broker }) {
+		if slices.ContainsFunc(asked, func(s httpserver.ConsensusStatus) bool { return s.Node == o.Broker }) {
 			continue
 		}
 		state := "following"
@@ -222,12 +222,12 @@ func observerRows(leader admin.ConsensusStatus, asked []admin.ConsensusStatus) (
 // observerRow formats an observer. Zero stands for unknown in its fields and in commit.
 func observerRow(o switchstatus.Observer, commit uint64, state string) []any {
 	replica, applied := output.If(o.Replica > 0, o.Replica), output.If(o.Applied > 0, o.Applied)
-	behind := output.If(o.Applied > 0, output.Number(lag.Entries(o.Applied, commit)))
+	behind := output.If(o.Applied > 0, output.Number(grouplag.Entries(o.Applied, commit)))
 	return []any{o.Broker, replica, "observer", "-", "-", "-", applied, behind, "-", "-", "-", "-", "-", state, "-", "-", "-", "-"}
 }
 
 // observerReplica returns the id that quorate consensus promote takes for an observer, or 0.
-func observerReplica(s admin.ConsensusStatus) uint64 {
+func observerReplica(s httpserver.ConsensusStatus) uint64 {
 	for _, o := range s.Observers {
 		if o.Broker == s.Node {
 			return o.Replica
@@ -241,7 +241,7 @@ const silentAfter = time.Second
 
 // peerState describes a peer in the same words for every backend; -o json has the backend's own. silent reports that it
 // has not answered this command, which the leader may not have noticed yet.
-func peerState(p admin.PeerProgress, commit uint64, silent bool) string {
+func peerState(p httpserver.PeerProgress, commit uint64, silent bool) string {
 	switch silence := time.Duration(p.LastContact * float64(time.Millisecond)); {
 	case p.LastContact <= 0 && p.Match == 0:
 		return "never heard from"

@@ -4,17 +4,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // The status has the longest role, built-in backend and state, and large numbers.
 func TestNarrowStatusFits100Columns(t *testing.T) {
-	s := admin.ConsensusStatus{Node: 1001, Backend: "hashicorp-raft", Version: "1.8.0"}
+	s := httpserver.ConsensusStatus{Node: 1001, Backend: "hashicorp-raft", Version: "1.8.0"}
 	s.Replica.Role, s.Replica.Term, s.Replica.CommitIndex = "leader-ready", 123456, 1234567
 	s.Plugin.State, s.Plugin.StoreProblem = "starting", "why"
-	s.Backends = []admin.BackendStatus{{Name: "hashicorp-raft", Use: "previous", Role: "leader-ready", Plugin: s.Plugin}}
+	s.Backends = []httpserver.BackendStatus{{Name: "hashicorp-raft", Use: "previous", Role: "leader-ready", Plugin: s.Plugin}}
 	var got strings.Builder
-	err := printStatus(&got, narrowTable, []admin.ConsensusStatus{s}, false)
+	err := printStatus(&got, narrowTable, []httpserver.ConsensusStatus{s}, false)
 	want := `NODE  REPLICA  ROLE            TERM      LAG  BACKEND         RESTARTS  STATE
 1001  -        leader-ready  123456  1234567  hashicorp-raft         0  starting (store unreachable)
 

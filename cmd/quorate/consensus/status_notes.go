@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // printStatus writes the table of replicas. Below it come the backends that run beside the current one, the observers
 // and the state of a switch, each only if there is something to say.
-func printStatus(w io.Writer, table tableFunc, statuses []admin.ConsensusStatus, restSilent bool) error {
+func printStatus(w io.Writer, table tableFunc, statuses []httpserver.ConsensusStatus, restSilent bool) error {
 	if err := table(w, statusHeader, statusRows(statuses, restSilent)); err != nil {
 		return err
 	}
@@ -42,10 +42,10 @@ func printStatus(w io.Writer, table tableFunc, statuses []admin.ConsensusStatus,
 var besideHeader = []string{"node", "also runs", "as", "generation", "role", "pid", "restarts", "state"}
 
 // besideRows lists the next and previous backends of each node.
-func besideRows(statuses []admin.ConsensusStatus) (rows [][]any) {
+func besideRows(statuses []httpserver.ConsensusStatus) (rows [][]any) {
 	for _, s := range statuses {
 		for _, b := range s.Backends {
-			if b.Use != admin.CurrentBackend {
+			if b.Use != httpserver.CurrentBackend {
 				rows = append(rows, []any{s.Node, humanize.Backend(b.Name, b.Plugin.Name), b.Use, b.Generation, b.Role, output.If(b.Plugin.PID > 0, b.Plugin.PID), b.Plugin.Restarts, pluginState(b.Plugin)})
 			}
 		}
@@ -53,15 +53,15 @@ func besideRows(statuses []admin.ConsensusStatus) (rows [][]any) {
 	return rows
 }
 
-func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
-	return slices.MaxFunc(statuses, func(a, b admin.ConsensusStatus) int {
+func bestInformed(statuses []httpserver.ConsensusStatus) httpserver.ConsensusStatus {
+	return slices.MaxFunc(statuses, func(a, b httpserver.ConsensusStatus) int {
 		return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(authority(a), authority(b)),
 			cmp.Compare(a.Replica.AppliedIndex, b.Replica.AppliedIndex))
 	})
 }
 
 // troubles says what keeps each node's plugin from working, and then what to do. Advice that several nodes share stands once.
-func troubles(statuses []admin.ConsensusStatus) (lines []string) {
+func troubles(statuses []httpserver.ConsensusStatus) (lines []string) {
 	var advice []string
 	var logs commithealth.Logs
 	for _, s := range statuses {
@@ -75,7 +75,7 @@ func troubles(statuses []admin.ConsensusStatus) (lines []string) {
 			advice = append(advice, todo)
 		}
 	}
-	hasLeader := slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Replica.Leader != 0 })
+	hasLeader := slices.ContainsFunc(statuses, func(s httpserver.ConsensusStatus) bool { return s.Replica.Leader != 0 })
 	switch {
 	case len(lines) > 0: // the plugins explain it
 	case logs.Metadata == commithealth.NoCommits:
@@ -101,7 +101,7 @@ func failingLogs(logs commithealth.Logs) (lines []string) {
 }
 
 // troubleOf returns what is wrong with a node's plugin, or nothing.
-func troubleOf(p admin.PluginStatus) (text, advice string) {
+func troubleOf(p httpserver.PluginStatus) (text, advice string) {
 	restarting := p.State == "backoff" || (p.State == "starting" && p.LastExit != "")
 	switch {
 	case p.StoreProblemKind == consensus.StoreLost:
@@ -117,7 +117,7 @@ func troubleOf(p admin.PluginStatus) (text, advice string) {
 }
 
 // notes gives the troubles of the plugins, and describes the cluster as the best informed node sees it.
-func notes(statuses []admin.ConsensusStatus) []string {
+func notes(statuses []httpserver.ConsensusStatus) []string {
 	lines := troubles(statuses)
 	best := bestInformed(statuses)
 	if best.IsObserver() && len(best.Config.Members) > 0 {
@@ -127,7 +127,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 		lines = append(lines, switchstatus.DescribeObservers(best.Observers))
 	}
 	for _, o := range best.Observers {
-		if slices.ContainsFunc(best.Config.Members, func(m admin.Member) bool { return m.Broker == o.Broker }) {
+		if slices.ContainsFunc(best.Config.Members, func(m httpserver.Member) bool { return m.Broker == o.Broker }) {
 			lines = append(lines, humanize.DescribeLostVoter(o.Broker))
 		}
 	}
@@ -135,7 +135,7 @@ func notes(statuses []admin.ConsensusStatus) []string {
 }
 
 // refusedReloads prefers a node's own word, because the others learn of it with their heartbeats.
-func refusedReloads(statuses []admin.ConsensusStatus) []string {
+func refusedReloads(statuses []httpserver.ConsensusStatus) []string {
 	refused := switchstatus.RefusedReloads{}
 	maps.Copy(refused, bestInformed(statuses).RefusedReloads)
 	for _, s := range statuses {
@@ -145,7 +145,7 @@ func refusedReloads(statuses []admin.ConsensusStatus) []string {
 }
 
 // authority ranks the nodes: the leader runs a switch, and the others learn of it with their heartbeats.
-func authority(s admin.ConsensusStatus) int {
+func authority(s httpserver.ConsensusStatus) int {
 	switch {
 	case s.Replica.Role == "leader-ready":
 		return 2
@@ -157,7 +157,7 @@ func authority(s admin.ConsensusStatus) int {
 }
 
 // describeMembers says where the replicas are, for a table that has only observers.
-func describeMembers(s admin.ConsensusStatus) string {
+func describeMembers(s httpserver.ConsensusStatus) string {
 	var brokers []int32
 	leader := "no leader is known"
 	for _, m := range s.Config.Members {

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 func TestPeerState(t *testing.T) {
-	for want, p := range map[string]admin.PeerProgress{
+	for want, p := range map[string]httpserver.PeerProgress{
 		"in sync":          {Match: 10, LastContact: 20, State: "StateReplicate"},
 		"catching up":      {Match: 9, LastContact: 20, State: "probe"},
 		"no answer":        {Match: 9, LastContact: 600},
@@ -25,11 +25,11 @@ func TestPeerState(t *testing.T) {
 }
 
 func TestUnknownIndexesAreNoNumbers(t *testing.T) {
-	down := admin.ConsensusStatus{Node: 1, Error: "unavailable", Replica: admin.ReplicaStatus{AppliedIndex: 7}}
+	down := httpserver.ConsensusStatus{Node: 1, Error: "unavailable", Replica: httpserver.ReplicaStatus{AppliedIndex: 7}}
 	if row := statusRow(down, 0); fmt.Sprint(row[3:9], row[11:12]) != "[- - - 7 - -] [-]" {
 		t.Errorf("without its plugin, a node has the row %v", row)
 	}
-	leader := admin.ConsensusStatus{Replica: admin.ReplicaStatus{LastIndex: 9}, Peers: []admin.PeerProgress{{Replica: 2}, {Replica: 3, Match: 5}}}
+	leader := httpserver.ConsensusStatus{Replica: httpserver.ReplicaStatus{LastIndex: 9}, Peers: []httpserver.PeerProgress{{Replica: 2}, {Replica: 3, Match: 5}}}
 	if rows := peerRows(leader, nil, false); fmt.Sprint(rows[0][4:8], rows[1][4:8]) != "[- - - -] [5 - - 4]" {
 		t.Errorf("the peers have the rows %v", rows)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 func newTransferLeader(nodes *adminhttp.Nodes) *cobra.Command {
@@ -26,8 +26,8 @@ func newTransferLeader(nodes *adminhttp.Nodes) *cobra.Command {
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "replica %d is already the leader, in term %d\n", to, leader.Status.Replica.Term)
 				return err
 			}
-			var now admin.ConsensusStatus
-			if err := nodes.Post(cmd.Context(), leader.Address, "/consensus/transfer-leader", admin.TransferRequest{To: to}, &now); err != nil {
+			var now httpserver.ConsensusStatus
+			if err := nodes.Post(cmd.Context(), leader.Address, "/consensus/transfer-leader", httpserver.TransferRequest{To: to}, &now); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "node %d handed over; term %d\n", leader.Status.Node, now.Replica.Term)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // replicateWith does what an operator would: it gives the nodes the backend, and changes the topic's setting.
@@ -111,7 +111,7 @@ func until(ctx context.Context, timeout time.Duration, try func(context.Context)
 }
 
 // obstacles says why the topic is not on the mechanism that it asks for.
-func obstacles(report replicationstatus.Report) string {
+func obstacles(report logletstatus.Report) string {
 	wanted := report.Topics[topic].Mechanism()
 	for _, t := range report.Troubles {
 		if t.Backend == wanted {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // blockedTimeout is how long a switch may be held up. The nodes need a moment to check the backend and to tell the
@@ -153,7 +153,7 @@ type switchWatch struct {
 
 // see shows the steps that are new in s, including those that were too short to be seen. It reports whether the switch
 // is over, and why it has failed.
-func (w *switchWatch) see(s admin.ConsensusStatus, now time.Time) (over bool, failure string) {
+func (w *switchWatch) see(s httpserver.ConsensusStatus, now time.Time) (over bool, failure string) {
 	reached, done := s.Switch.StepNumber(), s.Name == w.to && s.Switch.Step == "" && len(s.Backends) == 1
 	if done {
 		reached = len(switchstatus.Steps)

@@ -5,25 +5,25 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 func TestSwitchWatch(t *testing.T) {
-	one, two := make([]admin.BackendStatus, 1), make([]admin.BackendStatus, 2)
+	one, two := make([]httpserver.BackendStatus, 1), make([]httpserver.BackendStatus, 2)
 	for _, tt := range []struct {
 		name    string
-		status  admin.ConsensusStatus
+		status  httpserver.ConsensusStatus
 		after   time.Duration
 		steps   int
 		over    bool
 		failure string
 	}{
-		{"wishes are arriving", admin.ConsensusStatus{Switch: switchstatus.Status{Blocked: "not all"}}, time.Second, 0, false, ""},
-		{"blocked", admin.ConsensusStatus{Switch: switchstatus.Status{Blocked: "too small"}}, time.Minute, 0, true, "the switch cannot start: too small"},
-		{"an earlier failure", admin.ConsensusStatus{Switch: switchstatus.Status{Step: "copy", GivenUp: "old", Failures: 1}}, 0, 3, false, ""},
-		{"given up", admin.ConsensusStatus{Switch: switchstatus.Status{GivenUp: "it died", Failures: 2}}, 0, 0, true, "the switch was given up: it died"},
-		{"the old backend still runs", admin.ConsensusStatus{Name: "new", Backends: two}, 0, 0, false, ""},
-		{"done", admin.ConsensusStatus{Name: "new", Backends: one}, 0, 6, true, ""},
+		{"wishes are arriving", httpserver.ConsensusStatus{Switch: switchstatus.Status{Blocked: "not all"}}, time.Second, 0, false, ""},
+		{"blocked", httpserver.ConsensusStatus{Switch: switchstatus.Status{Blocked: "too small"}}, time.Minute, 0, true, "the switch cannot start: too small"},
+		{"an earlier failure", httpserver.ConsensusStatus{Switch: switchstatus.Status{Step: "copy", GivenUp: "old", Failures: 1}}, 0, 3, false, ""},
+		{"given up", httpserver.ConsensusStatus{Switch: switchstatus.Status{GivenUp: "it died", Failures: 2}}, 0, 0, true, "the switch was given up: it died"},
+		{"the old backend still runs", httpserver.ConsensusStatus{Name: "new", Backends: two}, 0, 0, false, ""},
+		{"done", httpserver.ConsensusStatus{Name: "new", Backends: one}, 0, 6, true, ""},
 	} {
 		steps := 0
 		w := switchWatch{to: "new", failures: 1, show: func(string) { steps++ }}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/verifiableload"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // condition is what the demo has done to a node.
@@ -101,7 +101,7 @@ func (c *cluster) look(ctx context.Context) state {
 		}
 	}
 	asking.Go(func() { s.partitions = c.partitionsNow(ctx) })
-	var topicNow replicationstatus.Topic
+	var topicNow logletstatus.Topic
 	asking.Go(func() { topicNow = c.replicationNow(ctx) })
 	asking.Wait()
 	s.onBackend = len(topicNow.Shares) > 0
@@ -122,13 +122,13 @@ func (c *cluster) partitionsNow(ctx context.Context) []partitionState {
 }
 
 // replicationNow returns the topic's replication as seen by the first connected node, or nothing if none answers.
-func (c *cluster) replicationNow(ctx context.Context) replicationstatus.Topic {
+func (c *cluster) replicationNow(ctx context.Context) logletstatus.Topic {
 	for _, n := range c.connected() {
 		if report, err := n.Replication(ctx, topic); err == nil {
 			return report.Topics[topic]
 		}
 	}
-	return replicationstatus.Topic{}
+	return logletstatus.Topic{}
 }
 
 func describe(ctx context.Context, n *lab.Node) ([]partitionState, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -83,7 +83,7 @@ func printTopic(w io.Writer, d adminclient.Topic) error {
 // partitionTable has the columns about replication only for a topic that involves a backend.
 func partitionTable(d adminclient.Topic) (header []string, rows [][]any) {
 	header = []string{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}
-	if d.Replication != replicationstatus.InSyncReplicas || len(d.Loglets) > 0 {
+	if d.Replication != logletstatus.InSyncReplicas || len(d.Loglets) > 0 {
 		header = append(header, "replication", "loglet")
 	}
 	for _, p := range d.Partitions {
@@ -96,10 +96,10 @@ func partitionTable(d adminclient.Topic) (header []string, rows [][]any) {
 	return header, rows
 }
 
-func memberRows(loglets []replicationstatus.Loglet) (rows [][]any) {
+func memberRows(loglets []logletstatus.Loglet) (rows [][]any) {
 	for _, l := range loglets {
 		for _, m := range l.Members {
-			rows = append(rows, []any{l.ID, l.Name(), m.Broker, output.Number(m.LagBytes), replicationstatus.Millis(m.LagMillis), replicationstatus.Millis(m.SilentMillis), l.Condition(m)})
+			rows = append(rows, []any{l.ID, l.Name(), m.Broker, output.Number(m.LagBytes), logletstatus.Millis(m.LagMillis), logletstatus.Millis(m.SilentMillis), l.Condition(m)})
 		}
 	}
 	return rows

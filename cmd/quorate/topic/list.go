@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 func newList(conn *kafka.Connection) *cobra.Command {
@@ -42,7 +42,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 func topicTable(list []adminclient.TopicSummary) (header []string, rows [][]any) {
 	header = []string{"name", "partitions", "replicas", "id"}
 	if slices.ContainsFunc(list, func(t adminclient.TopicSummary) bool {
-		return t.Replication != replicationstatus.InSyncReplicas || t.Unsettled > 0
+		return t.Replication != logletstatus.InSyncReplicas || t.Unsettled > 0
 	}) {
 		header = append(header, "replication")
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -32,7 +32,7 @@ func (r *reassignCommand) plan(ctx context.Context, client *kgo.Client, names []
 	}
 	req, err := r.assign(topics, moving)
 	if err == nil && len(names) == 0 { // emptying a broker must not overlook a topic
-		err = replicationstatus.CheckAllVisible(ctx, client)
+		err = logletstatus.CheckAllVisible(ctx, client)
 	}
 	return req, err
 }

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 // and immediately on an inconclusive error, such as a timeout, or if there are no
 // addresses.
 func Gone(ctx context.Context, addresses ...string) bool {
-	dial := dialer.Limited(dialTimeout)
+	dial := dnsfallback.Limited(dialTimeout)
 	for _, address := range addresses {
 		if !refused(ctx, func() (net.Conn, error) { return dial(ctx, "tcp", address) }) {
 			return false

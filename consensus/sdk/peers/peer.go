@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
@@ -57,7 +57,7 @@ func (t *Transport) dial(ctx context.Context, p *peer, kind connKind) (net.Conn,
 		}
 		return t.protocol.readAnswer(conn, p.id)
 	}
-	conn, err := dialer.Within(ctx, dialTimeout, func(ctx context.Context) (net.Conn, error) {
+	conn, err := dnsfallback.Within(ctx, dialTimeout, func(ctx context.Context) (net.Conn, error) {
 		return t.endpoint.Dial(ctx, address, p.id, greet)
 	})
 	if err != nil {

@@ -3,7 +3,7 @@ package seglog
 import (
 	"os"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
@@ -22,7 +22,7 @@ type directWriter struct {
 func (d *directWriter) writeAt(f File, p []byte, off int64) (int, error) {
 	if opened, ok := f.(osFile); ok && !d.tried {
 		d.tried = true
-		d.file, _ = datadir.ReopenDirect(opened.File)
+		d.file, _ = durablefs.ReopenDirect(opened.File)
 	}
 	if d.file == nil {
 		return f.WriteAt(p, off)
@@ -30,7 +30,7 @@ func (d *directWriter) writeAt(f File, p []byte, off int64) (int, error) {
 	if err := faults.BeforeWrite(); err != nil {
 		return 0, err
 	}
-	if n, err := d.file.WriteAt(p, off); !datadir.RefusesDirect(err) {
+	if n, err := d.file.WriteAt(p, off); !durablefs.RefusesDirect(err) {
 		return n, err
 	}
 	d.reset()

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/consensus/sdk/directbuffer"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // openDirect returns a new log and its segment's file, if the file system has direct writes.
@@ -20,7 +20,7 @@ func openDirect(t *testing.T) (*Log, osFile) {
 	t.Helper()
 	l := mustOpen(t, t.TempDir(), DefaultConfig(), OS())
 	f, _ := l.active.file.(osFile)
-	probe, ok := datadir.ReopenDirect(f.File)
+	probe, ok := durablefs.ReopenDirect(f.File)
 	if !ok {
 		t.Skip("SKIPPED direct writes: the file system has none")
 	}

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
@@ -64,7 +64,7 @@ func (osFS) List(dir string) ([]string, error) {
 	return names, nil
 }
 
-func (osFS) SyncDir(dir string) error { return datadir.Sync(dir) }
+func (osFS) SyncDir(dir string) error { return durablefs.Sync(dir) }
 
 type osFile struct{ *os.File }
 
@@ -90,7 +90,7 @@ func (f osFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-func (f osFile) Forget() error { return datadir.Forget(f.File, 0, 0) }
+func (f osFile) Forget() error { return durablefs.Forget(f.File, 0, 0) }
 
 func (f osFile) Sync() error {
 	if err := faults.BeforeSync(); err != nil {

@@ -176,7 +176,7 @@ func (l *Log) cutTail(s *segment, b []byte, durable, offset int64, why error) er
 // rewrite durably rewrites a range of b to s, followed by a terminator. A sync is not
 // enough: if the previous process failed to write those pages, the kernel considers them
 // clean. They are first dropped from the cache, as are the pages still to be written; see
-// datadir.Rewrite.
+// durablefs.Rewrite.
 func rewrite(s *segment, b []byte, from, to int64) error {
 	if err := s.file.Forget(); err != nil {
 		return fmt.Errorf("drop the cached pages of %s: %w", s.name, err)

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // Position identifies a snapshot by the last entry it covers. Index 0 means no snapshot.
@@ -56,7 +56,7 @@ func (d directory) Recover() error {
 	}
 	// The previous process may have crashed between a rename and its sync. The name must
 	// be durable before the caller compacts the entries that the snapshot covers.
-	if err := errors.Join(datadir.Sync(filepath.Dir(d.Path)), datadir.Sync(d.Path)); err != nil {
+	if err := errors.Join(durablefs.Sync(filepath.Dir(d.Path)), durablefs.Sync(d.Path)); err != nil {
 		return err
 	}
 	return d.remove(isDraft)
@@ -64,7 +64,7 @@ func (d directory) Recover() error {
 
 // isDraft reports whether Store.Create could have chosen the name: digits and the draft suffix.
 func isDraft(name string) bool {
-	number, ok := strings.CutSuffix(name, datadir.DraftSuffix)
+	number, ok := strings.CutSuffix(name, durablefs.DraftSuffix)
 	return ok && number != "" && strings.Trim(number, "0123456789") == ""
 }
 

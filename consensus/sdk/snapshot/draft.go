@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // Draft is a snapshot file under a temporary name. Its owner must install, publish or
@@ -18,7 +18,7 @@ type Draft struct {
 
 // Create starts a draft.
 func (s *Store) Create() (*Draft, error) {
-	f, err := os.CreateTemp(s.dir.Path, "*"+datadir.DraftSuffix)
+	f, err := os.CreateTemp(s.dir.Path, "*"+durablefs.DraftSuffix)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (d *Draft) Publish(p Position) error {
 	if err := os.Rename(d.Path(), d.dir.File(p)); err != nil {
 		return err
 	}
-	return datadir.Sync(d.dir.Path)
+	return durablefs.Sync(d.dir.Path)
 }
 
 // Discard removes the draft. It does nothing if the draft was already published or discarded.

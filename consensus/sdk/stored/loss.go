@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // loss remembers an entry that the store has lost. It keeps that in a file, because a restarted replica would otherwise append
@@ -69,7 +69,7 @@ func (l *loss) record(p position) error {
 	if l.onDisk || l.path == "" {
 		return nil
 	}
-	err := datadir.WriteFile(l.path, frame("", l.entry.Load().encode()))
+	err := durablefs.WriteFile(l.path, frame("", l.entry.Load().encode()))
 	l.onDisk = err == nil
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 // patience is about how long sent data may stay unacknowledged.
@@ -22,9 +22,9 @@ const patience = 3 * time.Second
 // has been closed meanwhile.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 5}
 
-// Dial connects to a TCP address with [dialer.Dial], and watches the connection.
+// Dial connects to a TCP address with [dnsfallback.Dial], and watches the connection.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := dialer.Dial(ctx, address)
+	conn, err := dnsfallback.Dial(ctx, address)
 	if err == nil {
 		Watch(conn)
 	}

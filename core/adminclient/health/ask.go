@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/clienterror"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/adminrpc"
@@ -153,12 +153,12 @@ func askCluster(ctx context.Context, source kmsg.Requestor) (*kmsg.DescribeClust
 }
 
 // askTopics returns all topics, internal ones included, and how they are replicated.
-func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, replicationstatus.Report, error) {
+func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, logletstatus.Report, error) {
 	req := kmsg.NewPtrMetadataRequest()
-	replicationstatus.Request(req)
+	logletstatus.Request(req)
 	resp, err := req.RequestWith(ctx, source)
 	if err != nil {
-		return nil, replicationstatus.Report{}, err
+		return nil, logletstatus.Report{}, err
 	}
 	topics := kadm.TopicDetails{}
 	for _, t := range resp.Topics {
@@ -171,7 +171,7 @@ func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, r
 		}
 		topics[d.Topic] = d
 	}
-	report, err := replicationstatus.Read(resp)
+	report, err := logletstatus.Read(resp)
 	return topics, report, err
 }
 

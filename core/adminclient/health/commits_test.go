@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/commithealth"
 )
 
@@ -21,7 +21,7 @@ func TestALeaderIsNotEnough(t *testing.T) {
 		"the leader has just given it up": {[]commithealth.State{commithealth.NoLeader, commithealth.NoLeader}, "has no leader"},
 	} {
 		f := healthy()
-		carry(&f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{InSync: true})
+		carry(&f, logletstatus.State{Now: "raft"}, 1, logletstatus.Member{InSync: true})
 		f.Evidence.Views = map[int32]diagnosis.View{}
 		for i, state := range tt.states {
 			id := int32(i + 1)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
@@ -56,7 +56,7 @@ type Report struct {
 	// Log is nil if no broker has reported it.
 	Log *switchstatus.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
-	Loglets []replicationstatus.Loglet `json:"loglets,omitempty"`
+	Loglets []logletstatus.Loglet `json:"loglets,omitempty"`
 	// Storage is what the live brokers report about their disks.
 	Storage []adminrpc.Report `json:"storage,omitempty"`
 }
@@ -85,7 +85,7 @@ type Facts struct {
 	// Eligible has the eligible leader replicas of the partitions without a leader.
 	Eligible map[Partition][]int32
 	// Replication describes the consensus topics.
-	Replication replicationstatus.Report
+	Replication logletstatus.Report
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
 	Quorum      *kmsg.DescribeQuorumResponseTopicPartition
 	QuorumError error

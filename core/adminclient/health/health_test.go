@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -36,11 +36,11 @@ func partition(f *Facts, p kadm.PartitionDetail) {
 }
 
 // carry puts the partition on a loglet, whose last member is the given one.
-func carry(f *Facts, state replicationstatus.State, leader int32, last replicationstatus.Member) {
+func carry(f *Facts, state logletstatus.State, leader int32, last logletstatus.Member) {
 	state.Loglet, last.Broker = 2, 3
-	f.Replication = replicationstatus.Report{
-		Topics:  map[string]replicationstatus.Topic{"orders": {Wanted: "raft", Shares: []replicationstatus.Share{{State: state, Partitions: []int32{0}}}}},
-		Loglets: []replicationstatus.Loglet{{ID: 2, Backend: "raft", Leader: leader, Members: []replicationstatus.Member{{Broker: 1, InSync: true}, {Broker: 2, InSync: true}, last}}},
+	f.Replication = logletstatus.Report{
+		Topics:  map[string]logletstatus.Topic{"orders": {Wanted: "raft", Shares: []logletstatus.Share{{State: state, Partitions: []int32{0}}}}},
+		Loglets: []logletstatus.Loglet{{ID: 2, Backend: "raft", Leader: leader, Members: []logletstatus.Member{{Broker: 1, InSync: true}, {Broker: 2, InSync: true}, last}}},
 	}
 }
 
@@ -74,28 +74,28 @@ func TestJudge(t *testing.T) {
 	}{
 		{"all is well", func(*Facts) {}, true, nil},
 		{"a consensus topic", func(f *Facts) {
-			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{InSync: true})
+			carry(f, logletstatus.State{Now: "raft"}, 1, logletstatus.Member{InSync: true})
 		}, true, nil},
-		{"a loglet has no majority", func(f *Facts) { carry(f, replicationstatus.State{Now: "raft"}, -1, replicationstatus.Member{}) }, false, []string{
+		{"a loglet has no majority", func(f *Facts) { carry(f, logletstatus.State{Now: "raft"}, -1, logletstatus.Member{}) }, false, []string{
 			"loglet-leaders failed: loglet 2 of raft has no leader; it needs 2 of brokers [1,2,3]",
 		}},
 		{"a new loglet has no leader yet", func(f *Facts) {
-			carry(f, replicationstatus.State{Now: "isr", Why: "waiting"}, -1, replicationstatus.Member{})
+			carry(f, logletstatus.State{Now: "isr", Why: "waiting"}, -1, logletstatus.Member{})
 		}, true, []string{
 			"topic-replication warning: orders: partition 0 is on isr: waiting",
 		}},
 		{"a member lags", func(f *Facts) {
-			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{LagBytes: 700, LagMillis: 4210, SilentMillis: 190})
+			carry(f, logletstatus.State{Now: "raft"}, 1, logletstatus.Member{LagBytes: 700, LagMillis: 4210, SilentMillis: 190})
 		}, true, []string{"loglet-members warning: loglet 2 of raft: broker 3 is 700 bytes and 4.2s behind, and last reported 200ms ago"}},
 		{"a member is broken", func(f *Facts) {
-			carry(f, replicationstatus.State{Now: "raft"}, 1, replicationstatus.Member{InSync: true, Broken: "disk full"})
+			carry(f, logletstatus.State{Now: "raft"}, 1, logletstatus.Member{InSync: true, Broken: "disk full"})
 		}, true, []string{"loglet-members warning: loglet 2 of raft: broker 3 cannot apply the log: disk full"}},
 		{"a backend does not start", func(f *Facts) {
-			f.Replication.Troubles = []replicationstatus.Trouble{{Broker: 2, Backend: "raft", Why: "port in use"}}
+			f.Replication.Troubles = []logletstatus.Trouble{{Broker: 2, Backend: "raft", Why: "port in use"}}
 		}, true, []string{"topic-backends warning: raft fails on broker 2: port in use"}},
 		{"a consensus topic needs a majority in sync", func(f *Facts) {
 			partition(f, kadm.PartitionDetail{Leader: 1, ISR: []int32{1}})
-			f.MinISR["orders"], f.Replication.Topics = 1, map[string]replicationstatus.Topic{"orders": {Wanted: "raft"}}
+			f.MinISR["orders"], f.Replication.Topics = 1, map[string]logletstatus.Topic{"orders": {Wanted: "raft"}}
 		}, false, []string{
 			"min-isr failed: orders-0: in sync [1], quorate.replication=raft needs 2", "full-isr failed: orders-0: replicas [1,2,3], in sync [1]",
 		}},

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
 )
 
@@ -16,7 +16,7 @@ import (
 const maxMirrorWait = time.Minute
 
 // askMirrors returns an error only if the cluster is known to have mirrors, and the client may describe them.
-func askMirrors(ctx context.Context, broker kmsg.Requestor, topics map[string]replicationstatus.Topic) ([]mirrors.Status, error) {
+func askMirrors(ctx context.Context, broker kmsg.Requestor, topics map[string]logletstatus.Topic) ([]mirrors.Status, error) {
 	ctx, cancel := patiently(ctx, leaderWait)
 	defer cancel()
 	all, err := mirrors.Describe.Do(ctx, broker, mirrors.Query{})

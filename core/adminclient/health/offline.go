@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // Partition names a partition.
@@ -103,8 +103,8 @@ func awaitedBy(f Facts, p kadm.PartitionDetail) []int32 {
 	candidates := slices.DeleteFunc(slices.Clone(absent), func(id int32) bool {
 		return !slices.Contains(p.ISR, id) && !slices.Contains(f.Eligible[Partition{p.Topic, p.Partition}], id)
 	})
-	onLoglet := slices.ContainsFunc(f.Replication.Topics[p.Topic].Shares, func(s replicationstatus.Share) bool {
-		return s.Now != replicationstatus.InSyncReplicas && slices.Contains(s.Partitions, p.Partition)
+	onLoglet := slices.ContainsFunc(f.Replication.Topics[p.Topic].Shares, func(s logletstatus.Share) bool {
+		return s.Now != logletstatus.InSyncReplicas && slices.Contains(s.Partitions, p.Partition)
 	})
 	if onLoglet || len(candidates) == 0 {
 		return absent

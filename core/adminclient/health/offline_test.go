@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 func TestOfflinePartitionsNameTheAwaitedBrokers(t *testing.T) {
@@ -35,7 +35,7 @@ func TestOfflinePartitionsNameTheAwaitedBrokers(t *testing.T) {
 			f.Evidence.Views = map[int32]diagnosis.View{1: {Broker: 1, Sidelined: map[int32]string{3: "its disk hangs"}}}
 		}, want: []string{orders + "; waiting for broker 3" + advice + "orders"}},
 		"a loglet lacks a majority": {fenced: []int32{1, 3}, change: func(f *Facts) {
-			carry(f, replicationstatus.State{Now: "raft"}, -1, replicationstatus.Member{})
+			carry(f, logletstatus.State{Now: "raft"}, -1, logletstatus.Member{})
 		}, want: []string{orders + "; waiting for brokers [1,3]" + advice + "orders"}},
 		"one command for all topics": {fenced: []int32{3}, change: another("payments"), want: []string{
 			orders + "; waiting for broker 3" + advice + "orders payments",

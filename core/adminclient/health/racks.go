@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -89,7 +89,7 @@ type exposure struct {
 }
 
 func exposureOf(f Facts, r racks, t kadm.TopicDetail) (e exposure) {
-	consensus := f.Replication.Topics[t.Topic].Mechanism() != replicationstatus.InSyncReplicas
+	consensus := f.Replication.Topics[t.Topic].Mechanism() != logletstatus.InSyncReplicas
 	for _, p := range t.Partitions.Sorted() {
 		if !isReplicated(p) {
 			continue

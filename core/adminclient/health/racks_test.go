@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 // inRacks returns a cluster with a voter for each letter, which is its rack, or "-" for none. An upper-case one is cordoned.
@@ -61,7 +61,7 @@ func TestRackLoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, state := inRacks(tt.racks), OK
-			f.MinISR, f.Replication.Topics = map[string]int{"orders": tt.minISR}, map[string]replicationstatus.Topic{"orders": {Wanted: tt.backend}}
+			f.MinISR, f.Replication.Topics = map[string]int{"orders": tt.minISR}, map[string]logletstatus.Topic{"orders": {Wanted: tt.backend}}
 			f.Topics = kadm.TopicDetails{"orders": {Topic: "orders", Partitions: kadm.PartitionDetails{
 				0: {Topic: "orders", Replicas: tt.replicas, ISR: tt.replicas},
 				1: {Topic: "orders", Partition: 1, Replicas: ids{1}, ISR: ids{1}},
@@ -76,7 +76,7 @@ func TestRackLoss(t *testing.T) {
 
 func TestRackLossCoversInternalAndHiddenTopics(t *testing.T) {
 	f := inRacks("aabbC")
-	f.Replication.Hidden = &replicationstatus.Hidden{Partitions: 1}
+	f.Replication.Hidden = &logletstatus.Hidden{Partitions: 1}
 	wantFinding(t, f, rackRule, Warning, notChecked+hiddenTopics)
 	f.Topics, f.MinISR = kadm.TopicDetails{}, map[string]int{}
 	for _, name := range []string{"__consumer_offsets", "orders"} {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -18,7 +18,7 @@ func belowMinISR(f Facts, p kadm.PartitionDetail) string {
 		return fmt.Sprintf("in sync %s, min.insync.replicas is %d", ids(p.ISR), f.MinISR[p.Topic])
 	}
 	wanted, majority := f.Replication.Topics[p.Topic].Mechanism(), len(p.Replicas)/2+1
-	if wanted != replicationstatus.InSyncReplicas && len(p.Replicas)%2 == 1 && len(p.ISR) < majority {
+	if wanted != logletstatus.InSyncReplicas && len(p.Replicas)%2 == 1 && len(p.ISR) < majority {
 		return fmt.Sprintf("in sync %s, quorate.replication=%s needs %d", ids(p.ISR), wanted, majority)
 	}
 	return ""
@@ -26,14 +26,14 @@ func belowMinISR(f Facts, p kadm.PartitionDetail) string {
 
 // carrying returns the loglets that decide for at least one partition. Partitions that are only joining do not depend
 // on theirs yet.
-func carrying(r replicationstatus.Report) []replicationstatus.Loglet {
+func carrying(r logletstatus.Report) []logletstatus.Loglet {
 	used := map[uint64]bool{}
 	for _, t := range r.Topics {
 		for _, s := range t.Shares {
-			used[s.Loglet] = used[s.Loglet] || s.Now != replicationstatus.InSyncReplicas
+			used[s.Loglet] = used[s.Loglet] || s.Now != logletstatus.InSyncReplicas
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.Loglets), func(l replicationstatus.Loglet) bool { return !used[l.ID] })
+	return slices.DeleteFunc(slices.Clone(r.Loglets), func(l logletstatus.Loglet) bool { return !used[l.ID] })
 }
 
 func logletLeaders(f Facts) (problems []string) {
@@ -60,14 +60,14 @@ func logletMembers(f Facts) (problems []string) {
 	return problems
 }
 
-func memberProblem(m replicationstatus.Member) string {
+func memberProblem(m logletstatus.Member) string {
 	switch {
 	case m.Broken != "":
 		return "cannot apply the log: " + m.Broken
 	case m.LagBytes < 0:
 		return "is out of sync, and its lag is not known"
 	}
-	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", humanize.Plural(m.LagBytes, "byte"), replicationstatus.Millis(m.LagMillis), replicationstatus.Millis(m.SilentMillis))
+	return fmt.Sprintf("is %s and %s behind, and last reported %s ago", humanize.Plural(m.LagBytes, "byte"), logletstatus.Millis(m.LagMillis), logletstatus.Millis(m.SilentMillis))
 }
 
 func topicBackends(f Facts) (problems []string) {

@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -23,7 +23,7 @@ func singleCopies(f Facts) (problems []string) {
 				single++
 			}
 		}
-		onBackend := f.Replication.Topics[t.Topic].Mechanism() != replicationstatus.InSyncReplicas
+		onBackend := f.Replication.Topics[t.Topic].Mechanism() != logletstatus.InSyncReplicas
 		if single == 0 || room < 2 || (onBackend && room == 2) { // no backend takes two replicas
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 func TestSingleCopies(t *testing.T) {
@@ -26,7 +26,7 @@ func TestSingleCopies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := healthy()
 			f.Topics["orders"].Partitions[0] = kadm.PartitionDetail{Topic: "orders", Leader: 1, Replicas: tt.replicas, ISR: tt.replicas}
-			f.Replication.Topics = map[string]replicationstatus.Topic{"orders": {Wanted: tt.backend}}
+			f.Replication.Topics = map[string]logletstatus.Topic{"orders": {Wanted: tt.backend}}
 			f.Evidence.Views = map[int32]diagnosis.View{1: {Broker: 1, Placement: diagnosis.Placement{Cordoned: tt.cordoned}}}
 			state := OK
 			if tt.want != nil {
@@ -36,6 +36,6 @@ func TestSingleCopies(t *testing.T) {
 		})
 	}
 	f := healthy()
-	f.Replication.Hidden = &replicationstatus.Hidden{Partitions: 3, Single: 2}
+	f.Replication.Hidden = &logletstatus.Hidden{Partitions: 3, Single: 2}
 	wantFinding(t, f, copiesRule, Warning, "2 partitions of topics that you may not describe")
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
@@ -35,9 +35,9 @@ func logsAgree(f Facts) (problems []string) {
 }
 
 // topicsOn lists the topics of a loglet in parentheses, as far as the client may describe them.
-func topicsOn(r replicationstatus.Report, loglet uint64) string {
+func topicsOn(r logletstatus.Report, loglet uint64) string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Topics)), func(name string) bool {
-		return !slices.ContainsFunc(r.Topics[name].Shares, func(s replicationstatus.Share) bool { return s.Loglet == loglet })
+		return !slices.ContainsFunc(r.Topics[name].Shares, func(s logletstatus.Share) bool { return s.Loglet == loglet })
 	})
 	if more := len(names) - stoppedTopicsShown; more > 0 {
 		names = append(names[:stoppedTopicsShown], fmt.Sprintf("and %d more", more))

@@ -4,16 +4,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
 func TestEachStoppedLogIsNamedOnce(t *testing.T) {
-	on := func(loglet uint64) replicationstatus.Topic {
-		return replicationstatus.Topic{Shares: []replicationstatus.Share{{Loglet: loglet}}}
+	on := func(loglet uint64) logletstatus.Topic {
+		return logletstatus.Topic{Shares: []logletstatus.Share{{Loglet: loglet}}}
 	}
 	got := logsAgree(Facts{
-		Replication: replicationstatus.Report{Topics: map[string]replicationstatus.Topic{"b": on(4), "a": on(4), "other": on(5)}},
+		Replication: logletstatus.Report{Topics: map[string]logletstatus.Topic{"b": on(4), "a": on(4), "other": on(5)}},
 		Storage: []adminrpc.Report{
 			{Stopped: []adminrpc.StoppedLog{{Loglet: 4, Backend: "mine", Index: 9, Broker: 1, Reason: "later"}}},
 			{},

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
@@ -67,12 +67,12 @@ func mayHideTopics(ctx context.Context, broker kmsg.Requestor) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
-func (f Facts) hidden() replicationstatus.Hidden {
-	return *cmp.Or(f.Replication.Hidden, new(replicationstatus.Hidden))
+func (f Facts) hidden() logletstatus.Hidden {
+	return *cmp.Or(f.Replication.Hidden, new(logletstatus.Hidden))
 }
 
 // hiddenProblems counts the partitions that break a rule, and that the client may not describe.
-func hiddenProblems(rule string, h replicationstatus.Hidden) []string {
+func hiddenProblems(rule string, h logletstatus.Hidden) []string {
 	n, what := 0, ""
 	switch rule {
 	case "no-offline-partitions":

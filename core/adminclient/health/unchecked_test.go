@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 )
 
 func TestUnseenIsNotCalledWell(t *testing.T) {
-	hide := func(h replicationstatus.Hidden) func(*Facts) { return func(f *Facts) { f.Replication.Hidden = &h } }
+	hide := func(h logletstatus.Hidden) func(*Facts) { return func(f *Facts) { f.Replication.Hidden = &h } }
 	for name, c := range map[string]struct {
 		change  func(*Facts)
 		healthy bool
@@ -21,10 +21,10 @@ func TestUnseenIsNotCalledWell(t *testing.T) {
 		notOK   string // some of the rules
 	}{
 		"all is seen":             {func(*Facts) {}, true, "The cluster is healthy.", ""},
-		"hidden and well":         {hide(replicationstatus.Hidden{Partitions: 3}), true, "The cluster is healthy.", ""},
-		"hidden, another leader":  {hide(replicationstatus.Hidden{NotPreferred: 1}), true, "healthy, with 1 warning.", "preferred-leaders"},
-		"hidden and offline":      {hide(replicationstatus.Hidden{Offline: 1, OutOfSync: 1}), false, "some partitions are unavailable", "no-offline-partitions min-isr full-isr"},
-		"hidden consensus topics": {hide(replicationstatus.Hidden{Consensus: 1}), true, "3 rules could not be checked", "loglet-leaders"},
+		"hidden and well":         {hide(logletstatus.Hidden{Partitions: 3}), true, "The cluster is healthy.", ""},
+		"hidden, another leader":  {hide(logletstatus.Hidden{NotPreferred: 1}), true, "healthy, with 1 warning.", "preferred-leaders"},
+		"hidden and offline":      {hide(logletstatus.Hidden{Offline: 1, OutOfSync: 1}), false, "some partitions are unavailable", "no-offline-partitions min-isr full-isr"},
+		"hidden consensus topics": {hide(logletstatus.Hidden{Consensus: 1}), true, "3 rules could not be checked", "loglet-leaders"},
 		"uncounted topics":        {func(f *Facts) { f.Unseen.Topics = true }, true, "could not be checked", "no-offline-partitions full-isr"},
 		"no reports":              {func(f *Facts) { f.Unseen.addBrokers(*f) }, true, "could not be checked", "logs-agree no-damage nodes-working object-store same-authorization settings-agreed topics-creatable"},
 		"a silent broker":         {func(f *Facts) { f.Unseen.Silent = []int32{3} }, true, "could not be checked", "brokers-unfenced no-offline-partitions same-version"},

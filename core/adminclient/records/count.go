@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // The limits of Count, for which a person waits.
@@ -38,7 +38,7 @@ func (t Tally) Plus(other Tally) Tally {
 }
 
 // Count returns the sum of CountEach.
-func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[adminclient.PartitionID][]lag.Run) (total Tally) {
+func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[adminclient.PartitionID][]grouplag.Run) (total Tally) {
 	for _, tally := range CountEach(ctx, client, decoder, at) {
 		total = total.Plus(tally)
 	}
@@ -48,8 +48,8 @@ func Count(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[adm
 // CountEach counts the records at some offsets, whose runs must ascend in each partition. It has to read them, because an
 // offset may hold a transaction's marker, or nothing after compaction. If they are too many or cannot be read, the
 // number of offsets is the upper bound. Aborted and pending records also make it one, since only some consumers get them.
-func CountEach(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[adminclient.PartitionID][]lag.Run) map[adminclient.PartitionID]Tally {
-	byTopic := map[string]map[int32][]lag.Run{}
+func CountEach(ctx context.Context, client *kgo.Client, decoder *Decoder, at map[adminclient.PartitionID][]grouplag.Run) map[adminclient.PartitionID]Tally {
+	byTopic := map[string]map[int32][]grouplag.Run{}
 	bounds := map[adminclient.PartitionID]Tally{}
 	var offsets int64
 	for id, runs := range at {
@@ -57,10 +57,10 @@ func CountEach(ctx context.Context, client *kgo.Client, decoder *Decoder, at map
 			continue
 		}
 		if byTopic[id.Topic] == nil {
-			byTopic[id.Topic] = map[int32][]lag.Run{}
+			byTopic[id.Topic] = map[int32][]grouplag.Run{}
 		}
 		byTopic[id.Topic][id.Partition] = runs
-		bounds[id] = Tally{lag.Offsets(runs), true}
+		bounds[id] = Tally{grouplag.Offsets(runs), true}
 		offsets += bounds[id].Records
 	}
 	if offsets > countedOffsets || len(bounds) > countedPartitions {
@@ -80,7 +80,7 @@ func CountEach(ctx context.Context, client *kgo.Client, decoder *Decoder, at map
 }
 
 // count adds its partitions to counted, and reports whether it could read all the offsets.
-func (r *Reader) count(ctx context.Context, at map[int32][]lag.Run, counted map[adminclient.PartitionID]Tally) bool {
+func (r *Reader) count(ctx context.Context, at map[int32][]grouplag.Run, counted map[adminclient.PartitionID]Tally) bool {
 	for id, runs := range at {
 		if int(id) >= len(r.Partitions) {
 			return false

@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient"
 	"github.com/quorate/quorate/core/adminclient/records"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
 	"github.com/quorate/quorate/protocol/adminrpc/mirrors"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // Effect is what a reset changes for the group's consumers.
@@ -34,7 +34,7 @@ func Count(ctx context.Context, client *kgo.Client, decoder *records.Decoder, pl
 
 // CountEach returns the effect of each row of a plan in records, where the row itself counts offsets.
 func CountEach(ctx context.Context, client *kgo.Client, decoder *records.Decoder, plan []adminclient.ResetOffset) []Effect {
-	skippedRuns, repeatedRuns := map[adminclient.PartitionID][]lag.Run{}, map[adminclient.PartitionID][]lag.Run{}
+	skippedRuns, repeatedRuns := map[adminclient.PartitionID][]grouplag.Run{}, map[adminclient.PartitionID][]grouplag.Run{}
 	for _, o := range plan {
 		skippedRuns[o.ID()], repeatedRuns[o.ID()] = o.SkippedRuns, o.RepeatedRuns
 	}

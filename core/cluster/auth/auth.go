@@ -1,7 +1,7 @@
 // Package auth establishes who a client is: from a SCRAM proof or a password, both checked
 // against the credentials in the metadata log, from a signed token, or from a certificate.
 //
-// It does not handle connections. Package server carries the SASL messages, package admin the HTTP
+// It does not handle connections. Package server carries the SASL messages, package httpserver the HTTP
 // headers, and package acl decides what an identity may do.
 //
 // Errors are written for the broker's log. They never contain a password, a proof or a token,

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -23,23 +23,23 @@ const (
 
 // A statement is what a broker has to tell one peer.
 type statement struct {
-	Lineage checksum.Lineage `json:"lineage"`
+	Lineage logchecksum.Lineage `json:"lineage"`
 	// Heads has the newest points of the logs that both have a replica of.
-	Heads map[consensus.GroupID][]checksum.Point `json:"heads,omitempty"`
-	Stops []checksum.Stop                        `json:"stops,omitempty"`
+	Heads map[consensus.GroupID][]logchecksum.Point `json:"heads,omitempty"`
+	Stops []logchecksum.Stop                        `json:"stops,omitempty"`
 }
 
 type reply struct {
 	// Settled reports that the peer has been able to judge all of the statement, which therefore need not be repeated.
-	Settled bool            `json:"settled"`
-	Stops   []checksum.Stop `json:"stops,omitempty"`
+	Settled bool               `json:"settled"`
+	Stops   []logchecksum.Stop `json:"stops,omitempty"`
 	// Trails has all of the peer's points of the logs that differ, so that the caller can find the first difference.
-	Trails map[consensus.GroupID][]checksum.Point `json:"trails,omitempty"`
+	Trails map[consensus.GroupID][]logchecksum.Point `json:"trails,omitempty"`
 }
 
 // trails returns those of all logs that this broker applies.
-func (w *Watch) trails() map[consensus.GroupID]*checksum.Trail {
-	trails := map[consensus.GroupID]*checksum.Trail{consensus.Metadata: w.cfg.Metadata.Trail()}
+func (w *Watch) trails() map[consensus.GroupID]*logchecksum.Trail {
+	trails := map[consensus.GroupID]*logchecksum.Trail{consensus.Metadata: w.cfg.Metadata.Trail()}
 	maps.Copy(trails, w.cfg.Loglets())
 	return trails
 }
@@ -50,7 +50,7 @@ func (w *Watch) answer(_ context.Context, s statement) (reply, error) {
 		return reply{}, nil
 	}
 	w.adopt(s.Lineage, s.Stops)
-	r, trails := reply{Settled: true, Stops: w.binding(), Trails: map[consensus.GroupID][]checksum.Point{}}, w.trails()
+	r, trails := reply{Settled: true, Stops: w.binding(), Trails: map[consensus.GroupID][]logchecksum.Point{}}, w.trails()
 	for g, heads := range s.Heads {
 		trail := trails[g]
 		if trail == nil || len(heads) == 0 {
@@ -71,16 +71,16 @@ func (w *Watch) answer(_ context.Context, s statement) (reply, error) {
 
 // binding returns the stops that peers have to obey. An observer's own finding about the metadata is none of them: it may
 // be ahead of voters that were all put back from older copies, and the members compare that log among themselves.
-func (w *Watch) binding() []checksum.Stop {
+func (w *Watch) binding() []logchecksum.Stop {
 	members := w.membersOf(w.cfg.Metadata.Current(), consensus.Metadata)
 	observes := len(members) > 0 && !slices.Contains(members, w.cfg.BrokerID)
-	return slices.DeleteFunc(w.stops(), func(s checksum.Stop) bool {
+	return slices.DeleteFunc(w.stops(), func(s logchecksum.Stop) bool {
 		return observes && s.Group == consensus.Metadata && s.Broker == w.cfg.BrokerID
 	})
 }
 
 // adopt takes over a peer's stops. A replica that is behind may still apply what the finder has found no fault with.
-func (w *Watch) adopt(lineage checksum.Lineage, stops []checksum.Stop) {
+func (w *Watch) adopt(lineage logchecksum.Lineage, stops []logchecksum.Stop) {
 	img, trails := w.cfg.Metadata.Current(), w.trails()
 	for _, s := range stops {
 		if s.Lineage != lineage || removed(img, s.Group) {
@@ -95,7 +95,7 @@ func (w *Watch) adopt(lineage checksum.Lineage, stops []checksum.Stop) {
 }
 
 // locate stops the logs in which a peer's points differ from this broker's.
-func (w *Watch) locate(lineage checksum.Lineage, peer int32, others map[consensus.GroupID][]checksum.Point) {
+func (w *Watch) locate(lineage logchecksum.Lineage, peer int32, others map[consensus.GroupID][]logchecksum.Point) {
 	img, trails := w.cfg.Metadata.Current(), w.trails()
 	for _, g := range slices.Sorted(maps.Keys(others)) {
 		if trails[g] == nil {
@@ -113,7 +113,7 @@ func (w *Watch) locate(lineage checksum.Lineage, peer int32, others map[consensu
 		if l, ok := img.Loglet(g); ok {
 			backend = l.Backend
 		}
-		w.adopt(lineage, []checksum.Stop{{
+		w.adopt(lineage, []logchecksum.Stop{{
 			Lineage: lineage, Group: g, Backend: backend, Broker: w.cfg.BrokerID, Index: c.Differs, Reason: reason, Limit: c.Agreed,
 		}})
 	}
@@ -129,7 +129,7 @@ func (w *Watch) statements() map[int32]statement {
 	all := map[int32]statement{}
 	include := func(peer int32) {
 		if _, ok := all[peer]; !ok {
-			all[peer] = statement{Lineage: lineage, Heads: map[consensus.GroupID][]checksum.Point{}, Stops: stops}
+			all[peer] = statement{Lineage: lineage, Heads: map[consensus.GroupID][]logchecksum.Point{}, Stops: stops}
 		}
 	}
 	for g, trail := range w.trails() {

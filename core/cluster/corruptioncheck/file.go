@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -25,17 +25,17 @@ type File struct {
 
 type content struct {
 	Version int `json:"version"`
-	checksum.Findings
+	logchecksum.Findings
 }
 
 func (f File) path() string { return filepath.Join(f.DataDir, FileName) }
 
 // Load returns a registry with the stored findings.
-func (f File) Load() (*checksum.Registry, error) {
+func (f File) Load() (*logchecksum.Registry, error) {
 	var c content
 	data, err := disk.ReadFile(f.FS, f.path())
 	if errors.Is(err, fs.ErrNotExist) {
-		return checksum.NewRegistry(c.Findings), nil
+		return logchecksum.NewRegistry(c.Findings), nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the list of stopped logs: %w", err)
@@ -46,10 +46,10 @@ func (f File) Load() (*checksum.Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w; move it aside, and the node learns from its peers which logs are stopped", f.path(), err)
 	}
-	return checksum.NewRegistry(c.Findings), nil
+	return logchecksum.NewRegistry(c.Findings), nil
 }
 
-func (f File) save(findings *checksum.Findings) error {
+func (f File) save(findings *logchecksum.Findings) error {
 	if len(findings.Stops)+len(findings.Suspects) == 0 {
 		return disk.RemoveIfThere(f.FS, f.path()) // if a crash brings it back, it is pruned again
 	}

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
@@ -27,22 +27,22 @@ const interval = 500 * time.Millisecond
 // Metadata is the part of a metadata.Loader that a Watch uses.
 type Metadata interface {
 	Current() *metadata.Image
-	Lineage() checksum.Lineage
-	Trail() *checksum.Trail
+	Lineage() logchecksum.Lineage
+	Trail() *logchecksum.Trail
 }
 
 // Config connects a Watch to its broker. None of the functions may block.
 type Config struct {
 	BrokerID int32
 	// Findings was loaded from File.
-	Findings *checksum.Registry
+	Findings *logchecksum.Registry
 	File     File
 	Metadata Metadata
 	// Backend returns the name of the metadata log's backend, and Members its members.
 	Backend func() string
 	Members func() consensus.Membership
 	// Loglets returns the trails of this broker's members of loglets.
-	Loglets func() map[consensus.GroupID]*checksum.Trail
+	Loglets func() map[consensus.GroupID]*logchecksum.Trail
 	// Halt is called, repeatedly, once the metadata log is stopped.
 	Halt  func()
 	Peers interbroker.Caller
@@ -53,7 +53,7 @@ type Watch struct {
 	cfg         Config
 	log         *slog.Logger
 	comparisons *prometheus.CounterVec
-	loaded      *checksum.Findings // what the file held at the start
+	loaded      *logchecksum.Findings // what the file held at the start
 }
 
 // New returns a watch that answers its call among calls. It starts nothing.
@@ -74,9 +74,9 @@ func (w *Watch) Run(ctx context.Context) error {
 }
 
 // stops returns the stops that are in force.
-func (w *Watch) stops() []checksum.Stop {
+func (w *Watch) stops() []logchecksum.Stop {
 	lineage := w.cfg.Metadata.Lineage()
-	return slices.DeleteFunc(slices.Clone(w.cfg.Findings.Current().Stops), func(s checksum.Stop) bool { return s.Lineage != lineage })
+	return slices.DeleteFunc(slices.Clone(w.cfg.Findings.Current().Stops), func(s logchecksum.Stop) bool { return s.Lineage != lineage })
 }
 
 // Stopped describes the stops that are in force.
@@ -95,7 +95,7 @@ func (w *Watch) Stopped() (logs []adminrpc.StoppedLog) {
 func (w *Watch) enforce(ctx context.Context) error {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	var announced []checksum.Stop
+	var announced []logchecksum.Stop
 	for {
 		changed := w.cfg.Findings.Changed()
 		w.prune(w.cfg.Metadata.Current())
@@ -124,9 +124,9 @@ func (w *Watch) prune(img *metadata.Image) {
 	if img.Lineage == 0 {
 		return
 	}
-	w.cfg.Findings.Drop(func(s checksum.Stop) bool {
+	w.cfg.Findings.Drop(func(s logchecksum.Stop) bool {
 		return s.Lineage != img.Lineage || removed(img, s.Group)
-	}, func(s checksum.Suspect) bool {
+	}, func(s logchecksum.Suspect) bool {
 		p := img.Partition(s.Topic, s.Partition)
 		settled := p == nil || !slices.Contains(p.Replicas, w.cfg.BrokerID) || slices.Contains(p.ISR, w.cfg.BrokerID)
 		return settled && (s.Lineage != img.Lineage || removed(img, s.Group))

@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -33,15 +33,15 @@ type cluster struct {
 type broker struct {
 	*Watch
 	image            atomic.Pointer[metadata.Image]
-	metadata, loglet checksum.Trail
+	metadata, loglet logchecksum.Trail
 	calls            interbroker.Calls
 	halted, away     atomic.Bool
 	stop             func()
 }
 
-func (b *broker) Current() *metadata.Image  { return b.image.Load() }
-func (b *broker) Lineage() checksum.Lineage { return b.Current().Lineage }
-func (b *broker) Trail() *checksum.Trail    { return &b.metadata }
+func (b *broker) Current() *metadata.Image     { return b.image.Load() }
+func (b *broker) Lineage() logchecksum.Lineage { return b.Current().Lineage }
+func (b *broker) Trail() *logchecksum.Trail    { return &b.metadata }
 
 // link is a broker's connection to the others.
 type link struct {
@@ -64,7 +64,7 @@ func (l link) Call(ctx context.Context, id int32, _, name string, args, result a
 
 var members = []consensus.Member{{ReplicaID: 1, BrokerID: 1}, {ReplicaID: 2, BrokerID: 2}, {ReplicaID: 3, BrokerID: 3}}
 
-func (c *cluster) image(lineage checksum.Lineage, more ...metadata.Record) *metadata.Image {
+func (c *cluster) image(lineage logchecksum.Lineage, more ...metadata.Record) *metadata.Image {
 	var records []metadata.Record
 	for id := int32(1); id <= 4; id++ {
 		records = append(records, metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id)})
@@ -90,11 +90,11 @@ func (c *cluster) start(id int32, dir string) *broker {
 		BrokerID: id, Findings: findings, File: file, Metadata: b, Peers: link{c, b},
 		Backend: func() string { return "for-metadata" },
 		Members: func() consensus.Membership { return consensus.Membership{Members: members} },
-		Loglets: func() map[consensus.GroupID]*checksum.Trail {
+		Loglets: func() map[consensus.GroupID]*logchecksum.Trail {
 			if id == 4 {
 				return nil
 			}
-			return map[consensus.GroupID]*checksum.Trail{theLoglet: &b.loglet}
+			return map[consensus.GroupID]*logchecksum.Trail{theLoglet: &b.loglet}
 		},
 		Halt: func() { b.halted.Store(true) },
 	}, b.calls, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -119,10 +119,10 @@ func inCluster(t *testing.T, test func(c *cluster, b []*broker)) {
 }
 
 // apply extends trails up to an index, with entries of the given history.
-func apply(history checksum.Sum, upTo uint64, trails ...*checksum.Trail) {
+func apply(history logchecksum.Sum, upTo uint64, trails ...*logchecksum.Trail) {
 	for _, trail := range trails {
 		for index := trail.Last() + 1; index <= upTo; index++ {
-			trail.Add(checksum.At(index, history, index))
+			trail.Add(logchecksum.At(index, history, index))
 		}
 	}
 }
@@ -191,7 +191,7 @@ func TestSnapshotDoesNotHideASplit(t *testing.T) {
 
 func TestObserverStopsOnlyItself(t *testing.T) {
 	inCluster(t, func(c *cluster, b []*broker) {
-		b[4].cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Broker: 4, Index: 9})
+		b[4].cfg.Findings.Add(logchecksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Broker: 4, Index: 9})
 		c.want("for-metadata 9", b[4])
 		c.want("", b[1:4]...)
 
@@ -229,7 +229,7 @@ func TestLastEntryBeforeSilence(t *testing.T) {
 func TestStopSurvivesARestartButNotARestore(t *testing.T) {
 	inCluster(t, func(c *cluster, b []*broker) {
 		b[3].away.Store(true)
-		b[1].cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Index: 9})
+		b[1].cfg.Findings.Add(logchecksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Index: 9})
 		c.want("for-metadata 9", b[1], b[2], b[4])
 		for _, one := range b[1:] {
 			one.away.Store(true)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 // errNoAddress is returned for a broker whose address is unknown.
@@ -195,7 +195,7 @@ func (l *lane) hangUp() {
 
 // dial connects to address, with the TLS handshake if there is one.
 func (p *Pool) dial(ctx context.Context, address string) (net.Conn, error) {
-	return dialer.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.connect(ctx, address) })
+	return dnsfallback.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.connect(ctx, address) })
 }
 
 func (p *Pool) connect(ctx context.Context, address string) (net.Conn, error) {

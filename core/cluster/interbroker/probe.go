@@ -6,7 +6,7 @@ import (
 	"net"
 	"syscall"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 // ProbeResult is the outcome of a Probe.
@@ -47,7 +47,7 @@ func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 }
 
 func (p *Pool) probe(ctx context.Context, broker int32, address string) ProbeResult {
-	socket, err := dialer.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.cfg.Dial(ctx, address) })
+	socket, err := dnsfallback.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.cfg.Dial(ctx, address) })
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return Refused
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -95,9 +95,9 @@ func (b *told) SaveSnapshot(context.Context, consensus.GroupID, consensus.Snapsh
 }
 
 // load runs a loader until it rests. It must not end by itself.
-func (b *told) load(t *testing.T, findings ...checksum.Stop) *metadata.Loader {
+func (b *told) load(t *testing.T, findings ...logchecksum.Stop) *metadata.Loader {
 	b.Fake = consensustest.NewFake()
-	cfg := metadata.LoaderConfig{BrokerID: 2, Findings: checksum.NewRegistry(checksum.Findings{Stops: findings})}
+	cfg := metadata.LoaderConfig{BrokerID: 2, Findings: logchecksum.NewRegistry(logchecksum.Findings{Stops: findings})}
 	l := metadata.NewLoader(b, consensus.Metadata, cfg, slog.New(slog.DiscardHandler))
 	go func() {
 		if err := l.Run(t.Context()); err != nil || t.Context().Err() == nil {
@@ -186,7 +186,7 @@ func TestDamagedSnapshotIsNoMismatch(t *testing.T) {
 	content := newHistory(t).snapshot(4)
 	content[60]++
 	_, err := metadata.ReadSnapshot(io.MultiReader(bytes.NewReader(content), failing{consensus.ErrSnapshotInvalid}))
-	if _, mismatch := errors.AsType[*checksum.Mismatch](err); mismatch || !errors.Is(err, consensus.ErrSnapshotInvalid) {
+	if _, mismatch := errors.AsType[*logchecksum.Mismatch](err); mismatch || !errors.Is(err, consensus.ErrSnapshotInvalid) {
 		t.Errorf("got %v, want only the backend's error", err)
 	}
 }
@@ -198,7 +198,7 @@ func (f failing) Read([]byte) (int, error) { return 0, f.err }
 func TestStopLimitsAReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t)
-		stop := checksum.Stop{Lineage: h.last().Lineage, Group: consensus.Metadata, Index: 5, Limit: 4}
+		stop := logchecksum.Stop{Lineage: h.last().Lineage, Group: consensus.Metadata, Index: 5, Limit: 4}
 		backend := &told{entries: h.entries}
 		wantStop(t, backend.load(t, stop), 5, 4)
 		backend.WantSnapshot(1)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/quota"
 )
@@ -28,8 +28,8 @@ type Image struct {
 	Gate consensus.Gate
 	// Checksum covers the entries that led to the image, and Lineage names their log. Both are zero until an entry has
 	// carried a checksum.
-	Checksum checksum.Sum
-	Lineage  checksum.Lineage
+	Checksum logchecksum.Sum
+	Lineage  logchecksum.Lineage
 
 	ClusterID string
 	// Founding is random, and tells clusters with the same id apart. It is empty until the controller has recorded it.

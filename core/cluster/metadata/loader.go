@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 )
 
 // Images provides the newest image. Loader implements it.
@@ -27,7 +27,7 @@ type LoaderConfig struct {
 	RetryPause time.Duration
 	// Findings says whether the log is stopped, and receives the mismatches that the broker with BrokerID finds. If it
 	// is nil, a mismatch ends Run.
-	Findings *checksum.Registry
+	Findings *logchecksum.Registry
 	BrokerID int32
 }
 
@@ -51,7 +51,7 @@ type Loader struct {
 	publishers []publisher
 	current    atomic.Pointer[Image]
 	tail       *Tail
-	trail      checksum.Trail
+	trail      logchecksum.Trail
 	refused    atomic.Uint64 // the lineage of a mismatch
 
 	mu      sync.Mutex

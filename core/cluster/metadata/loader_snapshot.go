@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -74,7 +74,7 @@ func readSnapshotAs(meta consensus.SnapshotMeta, r io.Reader) (*Image, error) {
 	}
 	err = fmt.Errorf("metadata snapshot of index %d, term %d holds index %d, term %d", meta.Index, meta.Term, img.Index, img.Term)
 	if img.Lineage != 0 {
-		err = &wrongSnapshot{checksum.Mismatch{Index: meta.Index, Reason: err.Error()}, img.Lineage}
+		err = &wrongSnapshot{logchecksum.Mismatch{Index: meta.Index, Reason: err.Error()}, img.Lineage}
 	}
 	return nil, err
 }

@@ -14,7 +14,7 @@ import (
 	"reflect"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 )
 
 // SnapshotFormat is the format's name in consensus.SnapshotMeta.
@@ -59,8 +59,8 @@ const crcResidue = 0x48674bc7
 
 // wrongSnapshot is the error for a snapshot with a checksum that is not what a broker wrote.
 type wrongSnapshot struct {
-	checksum.Mismatch
-	lineage checksum.Lineage // as its header says
+	logchecksum.Mismatch
+	lineage logchecksum.Lineage // as its header says
 }
 
 func (e *wrongSnapshot) Error() string { return "read snapshot: " + e.Reason }
@@ -146,7 +146,7 @@ func ReadSnapshotHeader(in io.Reader) (*Image, error) {
 		if _, err := io.ReadFull(in, header[snapshotHeader:]); err != nil {
 			return nil, fmt.Errorf("read snapshot header: %w", err)
 		}
-		if img.Lineage, img.Checksum = checksum.Lineage(field(4)), checksum.Sum(field(5)); img.Lineage == 0 {
+		if img.Lineage, img.Checksum = logchecksum.Lineage(field(4)), logchecksum.Sum(field(5)); img.Lineage == 0 {
 			return nil, errors.New("read snapshot header: it has no lineage")
 		}
 	}
@@ -170,7 +170,7 @@ func ReadSnapshot(r io.Reader) (*Image, error) {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	if source.crc.Sum32() != crcResidue {
-		return nil, &wrongSnapshot{checksum.Mismatch{Index: position.Index, Reason: checksum.WrongSnapshot}, position.Lineage}
+		return nil, &wrongSnapshot{logchecksum.Mismatch{Index: position.Index, Reason: logchecksum.WrongSnapshot}, position.Lineage}
 	}
 	return img, err
 }

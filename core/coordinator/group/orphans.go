@@ -3,11 +3,11 @@ package group
 import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 )
 
 // outlived reports whether the partition that had the given birth is gone, or has a successor.
-func outlived(key progress.Key, birth int64, img *metadata.Image) bool {
+func outlived(key statestore.Key, birth int64, img *metadata.Image) bool {
 	if p := img.Partition(key.Topic, key.Partition); p != nil {
 		return birth < p.Birth // a lower one is no successor's: a restore may not know a partition's birth
 	}
@@ -23,7 +23,7 @@ func isOrphan(o offset, k groupPartition, img *metadata.Image) bool {
 	case o.birth == 0 && img.Partition(t.ID, k.partition) == nil: // nothing shows whether the image is older
 		return knowsAllPartitions(img, k.group)
 	}
-	return outlived(progress.Key{Topic: t.ID, Partition: k.partition}, o.birth, img)
+	return outlived(statestore.Key{Topic: t.ID, Partition: k.partition}, o.birth, img)
 }
 
 // knowsAllPartitions reports whether img has every partition that a group's earlier coordinators knew. That holds if the
@@ -84,7 +84,7 @@ func (m *machine) purgeGroup(ts *tombstones, id string, img *metadata.Image) {
 
 // isOrphan reports whether the group's record for a partition may be deleted. That of a partition with a successor
 // stays, because it shows that the group knows the topic.
-func (g *shareGroup) isOrphan(key progress.Key, img *metadata.Image) bool {
+func (g *shareGroup) isOrphan(key statestore.Key, img *metadata.Image) bool {
 	// The index alone is not enough, because a restored metadata log starts again at 0.
 	return img.Partition(key.Topic, key.Partition) == nil && (img.Index >= g.progress[key].knownAt || knowsAllPartitions(img, g.id))
 }

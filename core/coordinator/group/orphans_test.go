@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -34,12 +34,12 @@ func (b *broker) subscribeShare(topic string) {
 // readShare expects a partition of "orders" to be loaded with one start offset, and saves another.
 func (b *broker) readShare(partition int32, from, to int64) {
 	b.t.Helper()
-	key := progress.Key{Topic: ordersID, Partition: partition}
-	resp, err := b.ShareProgress(b.t.Context(), progress.Request{Group: "s", Loads: []progress.Load{{Key: key, Lease: 1}}})
+	key := statestore.Key{Topic: ordersID, Partition: partition}
+	resp, err := b.ShareProgress(b.t.Context(), statestore.Request{Group: "s", Loads: []statestore.Load{{Key: key, Lease: 1}}})
 	if err != nil || resp.Loads[0].Error != protocol.None || resp.Loads[0].Start != from {
 		b.t.Fatalf("load partition %d: got %+v, %v, want start %d", partition, resp, err, from)
 	}
-	resp, err = b.ShareProgress(b.t.Context(), progress.Request{Group: "s", Saves: []progress.Save{{Key: key, Lease: 1, Sequence: 1, Start: to}}})
+	resp, err = b.ShareProgress(b.t.Context(), statestore.Request{Group: "s", Saves: []statestore.Save{{Key: key, Lease: 1, Sequence: 1, Start: to}}})
 	if err != nil || resp.Saves[0] != protocol.None {
 		b.t.Fatalf("save partition %d: %+v, %v", partition, resp, err)
 	}
@@ -64,13 +64,13 @@ func TestShareGroupStartsAnAddedPartitionAtItsBeginning(t *testing.T) {
 		scenario(t, nil, func(_ *testing.T, b *broker) {
 			b.subscribeShare(subscribed)
 			if subscribed != "orders" {
-				b.readShare(1, progress.NoStart, progress.NoStart)
+				b.readShare(1, statestore.NoStart, statestore.NoStart)
 			}
 			b.addToOrders(3, 0)
 			b.addToOrders(4, 0)
 			b.failover()
 			b.readShare(4, 0, 7)
-			b.readShare(0, progress.NoStart, 5)
+			b.readShare(0, statestore.NoStart, 5)
 			b.wantShareStarts("map[0:5 1:-1 2:-1 3:0 4:7]")
 		})
 	}
@@ -104,7 +104,7 @@ func TestProgressDoesNotOutliveItsPartition(t *testing.T) {
 						b.txnCommit(7, "g", 3, 6)
 					}
 					b.subscribeShare("orders")
-					b.readShare(3, progress.NoStart, 5)
+					b.readShare(3, statestore.NoStart, 5)
 
 					b.restoreOrders(3)
 					b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 4})

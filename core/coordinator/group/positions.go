@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // Position is how far a group has consumed.
@@ -34,7 +34,7 @@ func (p Position) entries() int {
 type Committed struct {
 	Topic     string
 	Partition int32
-	lag.Position
+	grouplag.Position
 }
 
 // Positions returns the groups that this broker coordinates, with at most limit offsets in all. After an error the
@@ -85,7 +85,7 @@ func (m *machine) committedOffsets(id string, img *metadata.Image) []Committed {
 	all := make([]Committed, 0, len(m.offsets.committed[id]))
 	for tp, o := range m.offsets.committed[id] {
 		if o.offset >= 0 && !isOrphan(o, groupPartition{id, tp}, img) {
-			all = append(all, Committed{tp.topic, tp.partition, lag.Position{Offset: o.offset}})
+			all = append(all, Committed{tp.topic, tp.partition, grouplag.Position{Offset: o.offset}})
 		}
 	}
 	return all
@@ -94,7 +94,7 @@ func (m *machine) committedOffsets(id string, img *metadata.Image) []Committed {
 func (g *shareGroup) position(img *metadata.Image) Position {
 	out := Position{Group: g.id, Share: true, Members: g.size(), Offsets: make([]Committed, 0, len(g.progress))}
 	for key, p := range g.states(img) {
-		if topic, ok := img.TopicByID(key.Topic); ok && p.Start != progress.NoStart {
+		if topic, ok := img.TopicByID(key.Topic); ok && p.Start != statestore.NoStart {
 			out.Offsets = append(out.Offsets, Committed{topic.Name, key.Partition, p.Position()})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -31,7 +31,7 @@ type shareGroup struct {
 	epoch      int32
 	topicsHash int64 // of the topics covered by the epoch
 	members    map[string]*shareMember
-	progress   map[progress.Key]leased
+	progress   map[statestore.Key]leased
 
 	// The rest is not in the log. A new coordinator derives the targets from what the members have.
 	targets     map[string]partitions
@@ -55,7 +55,7 @@ type shareMemberState struct {
 }
 
 func newShareGroup(e *env, id string) *shareGroup {
-	return &shareGroup{env: e, id: id, members: map[string]*shareMember{}, progress: map[progress.Key]leased{}}
+	return &shareGroup{env: e, id: id, members: map[string]*shareMember{}, progress: map[statestore.Key]leased{}}
 }
 
 // findShareGroup returns the share group with an id. If create is set and the id is free, it returns a new one, which

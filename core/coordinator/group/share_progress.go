@@ -5,13 +5,13 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
 // leased is a share group's progress in one partition, with the leader that may change it.
 type leased struct {
-	progress.State
+	statestore.State
 	lease, sequence uint64 // 0 after a reset
 	// knownAt is the index of an image that has the partition. A coordinator with an older image must not take the
 	// partition for deleted.
@@ -20,20 +20,20 @@ type leased struct {
 }
 
 // load hands a partition's progress to its leader, and ends the previous lease.
-func (g *shareGroup) load(t *coordinator.Turn, l progress.Load, starts *shareStarts) progress.Loaded {
+func (g *shareGroup) load(t *coordinator.Turn, l statestore.Load, starts *shareStarts) statestore.Loaded {
 	switch p := starts.img.Partition(l.Topic, l.Partition); {
 	case p == nil:
-		return progress.Loaded{Error: protocol.UnknownTopicOrPartition}
+		return statestore.Loaded{Error: protocol.UnknownTopicOrPartition}
 	case p.LeaderEpoch > l.LeaderEpoch:
-		return progress.Loaded{Error: protocol.FencedLeaderEpoch}
+		return statestore.Loaded{Error: protocol.FencedLeaderEpoch}
 	}
 	p := starts.of(l.Key)
 	p.lease, p.sequence = l.Lease, 0
 	t.Write(progressKey(g.id, l.Key), p.value())
-	return progress.Loaded{State: p.State}
+	return statestore.Loaded{State: p.State}
 }
 
-func (g *shareGroup) save(t *coordinator.Turn, s progress.Save) protocol.ErrorCode {
+func (g *shareGroup) save(t *coordinator.Turn, s statestore.Save) protocol.ErrorCode {
 	p := g.progress[s.Key]
 	if p.lease == 0 || p.lease != s.Lease || s.Sequence <= p.sequence {
 		return protocol.FencedStateEpoch
@@ -87,10 +87,10 @@ func (g *shareGroup) reset(t *coordinator.Turn, req *kmsg.AlterShareGroupOffsets
 			switch {
 			case img.Partition(out.TopicID, p.Partition) == nil:
 				result.ErrorCode, result.ErrorMessage = int16(protocol.UnknownTopicOrPartition), new("there is no such topic or partition")
-			case p.StartOffset < progress.NoStart || p.StartOffset > progress.MaxOffset:
+			case p.StartOffset < statestore.NoStart || p.StartOffset > statestore.MaxOffset:
 				result.ErrorCode, result.ErrorMessage = int16(protocol.InvalidRequest), new("the start offset is out of range")
 			default:
-				key := progress.Key{Topic: out.TopicID, Partition: p.Partition}
+				key := statestore.Key{Topic: out.TopicID, Partition: p.Partition}
 				g.warnOfDeadLetters(key)
 				t.Write(progressKey(g.id, key), startingAt(p.StartOffset, key, img).value())
 			}
@@ -109,7 +109,7 @@ func (g *shareGroup) forgetTopics(t *coordinator.Turn, req *kmsg.DeleteShareGrou
 		if topic, ok := img.Topic(in.Topic); ok {
 			out.TopicID = topic.ID
 			for i := range topic.Partitions {
-				key := progress.Key{Topic: topic.ID, Partition: int32(i)}
+				key := statestore.Key{Topic: topic.ID, Partition: int32(i)}
 				if _, stored := g.progress[key]; stored {
 					g.warnOfDeadLetters(key)
 					t.Write(progressKey(g.id, key), nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 )
 
 // The records of share groups, by the version of their keys. They are Quorate's own, and Kafka's tools skip them; see
@@ -19,7 +19,7 @@ const (
 	shareProgressKey = 10002 // the progress in a partition
 )
 
-func progressKey(group string, key progress.Key) []byte {
+func progressKey(group string, key statestore.Key) []byte {
 	return kbin.AppendInt32(kbin.AppendUuid(consumerKey(shareProgressKey, group), key.Topic), key.Partition)
 }
 
@@ -77,7 +77,7 @@ func (r *valueReader) leased() leased {
 	for n, end := r.CompactArrayLen(), p.Start; n > 0 && r.Ok(); n-- {
 		first := end + r.Varlong()
 		end = first + r.Varlong() + 1
-		p.Ranges = append(p.Ranges, progress.Range{First: first, Last: end - 1, Deliveries: int16(r.Varint())})
+		p.Ranges = append(p.Ranges, statestore.Range{First: first, Last: end - 1, Deliveries: int16(r.Varint())})
 	}
 	return p
 }
@@ -93,7 +93,7 @@ func (g *shareGroup) replay(version int16, key, value []byte) error {
 	case shareMemberKey:
 		return cmp.Or(g.replayMember(k.String(), r), k.Complete())
 	case shareProgressKey:
-		return cmp.Or(g.replayProgress(progress.Key{Topic: k.Uuid(), Partition: k.Int32()}, r), k.Complete())
+		return cmp.Or(g.replayProgress(statestore.Key{Topic: k.Uuid(), Partition: k.Int32()}, r), k.Complete())
 	}
 	return cmp.Or(g.replayEpoch(r), k.Complete())
 }
@@ -133,7 +133,7 @@ func (g *shareGroup) replayMember(id string, r *valueReader) error {
 	return r.Complete()
 }
 
-func (g *shareGroup) replayProgress(key progress.Key, r *valueReader) error {
+func (g *shareGroup) replayProgress(key statestore.Key, r *valueReader) error {
 	if r == nil {
 		delete(g.progress, key)
 		return nil
@@ -152,7 +152,7 @@ func (g *shareGroup) replayProgress(key progress.Key, r *valueReader) error {
 		return fmt.Errorf("%d reasons for %d ranges", len(reasons), len(p.Ranges))
 	}
 	for i, reason := range reasons {
-		p.Ranges[i].Reason = progress.Reason(reason)
+		p.Ranges[i].Reason = statestore.Reason(reason)
 	}
 	g.progress[key] = p
 	return cmp.Or(r.Complete(), p.Check())

@@ -3,13 +3,13 @@ package group
 import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 )
 
 // shareStarts decides where a share group stands in partitions, for the length of one turn.
 //
 // As in Kafka, share.auto.offset.reset applies only to the partitions that a topic has when the group first meets it.
-// Those get a record with progress.NoStart. Any other partition of that topic is read from its beginning.
+// Those get a record with statestore.NoStart. Any other partition of that topic is read from its beginning.
 type shareStarts struct {
 	group   *shareGroup
 	img     *metadata.Image
@@ -35,40 +35,40 @@ func (s *shareStarts) adopt(t *coordinator.Turn, id metadata.UUID) {
 	}
 	s.adopted[id] = true
 	for i := range min(len(topic.Partitions), s.room) {
-		key := progress.Key{Topic: id, Partition: int32(i)}
+		key := statestore.Key{Topic: id, Partition: int32(i)}
 		t.Write(progressKey(s.group.id, key), s.of(key).value())
 		s.room--
 	}
 }
 
 // of returns the progress in a partition, which must exist.
-func (s *shareStarts) of(key progress.Key) leased {
+func (s *shareStarts) of(key statestore.Key) leased {
 	switch p, stored := s.group.progress[key]; {
 	case stored && !outlived(key, p.birth, s.img):
 		return p
 	case s.known[key.Topic]:
 		return startingAt(0, key, s.img)
 	}
-	return startingAt(progress.NoStart, key, s.img)
+	return startingAt(statestore.NoStart, key, s.img)
 }
 
-func startingAt(offset int64, key progress.Key, img *metadata.Image) leased {
+func startingAt(offset int64, key statestore.Key, img *metadata.Image) leased {
 	return leased{
-		Start: offset, Epoch: progress.NoEpoch,
+		Start: offset, Epoch: statestore.NoEpoch,
 		knownAt: img.Index, birth: img.Partition(key.Topic, key.Partition).Birth,
 	}
 }
 
 // states returns the progress in every existing partition of the topics that the group knows.
-func (g *shareGroup) states(img *metadata.Image) map[progress.Key]progress.State {
-	starts, states := g.starts(img), make(map[progress.Key]progress.State, len(g.progress))
+func (g *shareGroup) states(img *metadata.Image) map[statestore.Key]statestore.State {
+	starts, states := g.starts(img), make(map[statestore.Key]statestore.State, len(g.progress))
 	for id := range starts.known {
 		topic, exists := img.TopicByID(id)
 		if !exists {
 			continue
 		}
 		for i := range topic.Partitions {
-			key := progress.Key{Topic: id, Partition: int32(i)}
+			key := statestore.Key{Topic: id, Partition: int32(i)}
 			states[key] = starts.of(key).State // replay replaces ranges, and never changes them
 		}
 	}

@@ -3,7 +3,7 @@ package share
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -47,7 +47,7 @@ func checkShape(acks []Acknowledgement, mayRenew bool) error {
 	end := int64(-1)
 	for _, a := range acks {
 		switch n := int64(len(a.Types)); {
-		case a.First <= end || a.Last < a.First || a.Last > progress.MaxOffset:
+		case a.First <= end || a.Last < a.First || a.Last > statestore.MaxOffset:
 			return protocol.Errorf(protocol.InvalidRequest, "the acknowledged range %d to %d is empty, negative or out of order", a.First, a.Last)
 		case n != 1 && n != a.Last-a.First+1:
 			return protocol.Errorf(protocol.InvalidRequest, "the acknowledged range %d to %d has %d types; it needs one, or one for each offset", a.First, a.Last, n)
@@ -85,7 +85,7 @@ func (q *queue) acknowledge(member string, acks []Acknowledgement, settings Sett
 				case release:
 					q.putBack(r, settings)
 				case reject:
-					q.archive(r, progress.Rejected, settings)
+					q.archive(r, statestore.Rejected, settings)
 				default:
 					r.finish()
 				}

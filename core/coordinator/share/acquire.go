@@ -3,12 +3,12 @@ package share
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
 // maxSpan bounds the offsets in progress even when a large batch is finished beyond the lock limit.
-const maxSpan = progress.MaxRanges - 1
+const maxSpan = statestore.MaxRanges - 1
 
 // appetite is what a fetch may still take.
 type appetite struct {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 )
 
 func TestRation(t *testing.T) {
@@ -23,7 +23,7 @@ func TestRation(t *testing.T) {
 
 func TestALastAttemptJoinsNoRation(t *testing.T) {
 	b := newTestQueue(defaults, batch{first: 0, last: 15})
-	b.window = restore(progress.State{Ranges: []progress.Range{{First: 0, Last: 0, Deliveries: 3}, {First: 1, Last: 1, Deliveries: 4}}})
+	b.window = restore(statestore.State{Ranges: []statestore.Range{{First: 0, Last: 0, Deliveries: 3}, {First: 1, Last: 1, Deliveries: 4}}})
 	expect(t, "the fourth attempt", b.fetch("a", 100, false), "[{0 0 4}]")
 	expect(t, "the last", b.fetch("a", 100, false), "[{1 1 5}]")
 	b.release(func(status) bool { return true })

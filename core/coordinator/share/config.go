@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
@@ -57,5 +57,5 @@ type DeadLetterWriter interface {
 
 // Store keeps the progress of groups. The group coordinator and Router implement it.
 type Store interface {
-	ShareProgress(ctx context.Context, req progress.Request) (progress.Response, error)
+	ShareProgress(ctx context.Context, req statestore.Request) (statestore.Response, error)
 }

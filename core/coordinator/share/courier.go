@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -74,7 +74,7 @@ func (c *courier) next() (due deadletter.Due, verdicts change, ok bool) {
 	due = deadletter.Due{Group: g.id, Key: q.key, Log: q.source, LeaderEpoch: q.epoch}
 	for _, r := range q.window.runs {
 		if r.state == archiving && len(due.Ranges) < courierRanges {
-			due.Ranges = append(due.Ranges, progress.Range{First: r.first, Last: r.last, Deliveries: r.deliveries, Reason: r.reason})
+			due.Ranges = append(due.Ranges, statestore.Range{First: r.first, Last: r.last, Deliveries: r.deliveries, Reason: r.reason})
 		}
 	}
 	if len(due.Ranges) == 0 {
@@ -90,7 +90,7 @@ func (c *courier) next() (due deadletter.Due, verdicts change, ok bool) {
 }
 
 // finish archives the records below end, whose dead letters are written.
-func (c *courier) finish(ranges []progress.Range, end int64) {
+func (c *courier) finish(ranges []statestore.Range, end int64) {
 	q, g := c.queue, c.queue.group
 	g.mu.Lock()
 	defer g.mu.Unlock()

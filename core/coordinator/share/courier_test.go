@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -209,7 +209,7 @@ func TestAResetEndsTheWait(t *testing.T) {
 		b.sendLettersTo(dlq)
 		b.produce(0, 1)
 		b.rejectFirst("jobs")
-		b.store.replace(progress.State{Start: 1, Epoch: progress.NoEpoch})
+		b.store.replace(statestore.State{Start: 1, Epoch: statestore.NoEpoch})
 		time.Sleep(absence)
 		b.want("blocked", b.blocked(), "[]")
 		b.want("queues", b.metric("partitions"), 0)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // EndsCall is the name under which brokers ask each other for the ends of partitions.
@@ -21,12 +21,12 @@ type Ends struct {
 	Self     int32
 	Replicas Replicas
 	Peers    interbroker.Caller
-	Leader   func(progress.Key) int32 // negative if there is none
+	Leader   func(statestore.Key) int32 // negative if there is none
 }
 
 // Local answers EndsCall with the end of each partition, or -1 if this broker does not lead it. Their start offsets
 // follow in the same list.
-func (e Ends) Local(_ context.Context, keys []progress.Key) ([]int64, error) {
+func (e Ends) Local(_ context.Context, keys []statestore.Key) ([]int64, error) {
 	ends := make([]int64, 2*len(keys))
 	for i, key := range keys {
 		ends[i] = -1
@@ -40,10 +40,10 @@ func (e Ends) Local(_ context.Context, keys []progress.Key) ([]int64, error) {
 }
 
 // Ends asks the leaders. It omits the partitions whose leader does not answer, so that their lag is unknown.
-func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]lag.Log {
+func (e Ends) Ends(ctx context.Context, keys []statestore.Key) map[statestore.Key]grouplag.Log {
 	ctx, cancel := context.WithTimeout(ctx, endsTimeout)
 	defer cancel()
-	byLeader := map[int32][]progress.Key{}
+	byLeader := map[int32][]statestore.Key{}
 	for _, key := range keys {
 		if leader := e.Leader(key); leader >= 0 {
 			byLeader[leader] = append(byLeader[leader], key)
@@ -51,7 +51,7 @@ func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]la
 	}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	found := make(map[progress.Key]lag.Log, len(keys))
+	found := make(map[statestore.Key]grouplag.Log, len(keys))
 	for leader, keys := range byLeader {
 		asking.Go(func() {
 			ends, err := e.ask(ctx, leader, keys)
@@ -61,7 +61,7 @@ func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]la
 			mu.Lock()
 			defer mu.Unlock()
 			for i, key := range keys {
-				log := lag.Log{Start: ends[len(keys)+i], End: ends[i]}
+				log := grouplag.Log{Start: ends[len(keys)+i], End: ends[i]}
 				if log.End >= 0 {
 					found[key] = log
 				}
@@ -72,7 +72,7 @@ func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]la
 	return found
 }
 
-func (e Ends) ask(ctx context.Context, leader int32, keys []progress.Key) (ends []int64, err error) {
+func (e Ends) ask(ctx context.Context, leader int32, keys []statestore.Key) (ends []int64, err error) {
 	if leader == e.Self {
 		return e.Local(ctx, keys)
 	}

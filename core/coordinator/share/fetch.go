@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -12,7 +12,7 @@ import (
 // FetchRequest is a ShareFetch request. Its partitions are added to the session.
 type FetchRequest struct {
 	Request
-	Forget  []progress.Key
+	Forget  []statestore.Key
 	MaxWait time.Duration
 	// The fetch waits for MinBytes. Only its first batch may exceed MaxBytes.
 	MinBytes, MaxBytes int

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -18,7 +18,7 @@ type group struct {
 	uses int // guarded by m.mu
 
 	mu       sync.Mutex // never held during I/O; taken before m.mu
-	queues   map[progress.Key]*queue
+	queues   map[statestore.Key]*queue
 	unloaded map[*queue]struct{}
 	unsaved  map[*queue]struct{}
 	writing  bool
@@ -27,7 +27,7 @@ type group struct {
 
 func newGroup(m *Manager, id string) *group {
 	return &group{
-		id: id, m: m, queues: map[progress.Key]*queue{}, unloaded: map[*queue]struct{}{}, unsaved: map[*queue]struct{}{},
+		id: id, m: m, queues: map[statestore.Key]*queue{}, unloaded: map[*queue]struct{}{}, unsaved: map[*queue]struct{}{},
 		written: make(chan struct{}),
 	}
 }
@@ -43,7 +43,7 @@ var (
 
 // leading returns the queue of a partition that this broker leads, which is nil if there is none and create is false.
 // The caller holds mu.
-func (g *group) leading(key progress.Key, create bool) (*queue, error) {
+func (g *group) leading(key statestore.Key, create bool) (*queue, error) {
 	source, err := g.m.replicas(key.Topic, key.Partition)
 	q := g.queues[key]
 	if q != nil && (err != nil || source != q.source || !q.leads()) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/protocol"
@@ -25,7 +25,7 @@ const lockDuration = 30 * time.Second
 
 var jobs = metadata.UUID{1}
 
-func key(partition int32) progress.Key { return progress.Key{Topic: jobs, Partition: partition} }
+func key(partition int32) statestore.Key { return statestore.Key{Topic: jobs, Partition: partition} }
 
 // broker is a Manager on two real partitions, whose disk is in memory.
 type broker struct {
@@ -206,10 +206,10 @@ func (b *broker) want(what string, got, want any) {
 
 var errMoving = protocol.Errorf(protocol.NotCoordinator, "the coordinator is moving")
 
-// memoryStore is the coordinator of one group, as package progress describes it.
+// memoryStore is the coordinator of one group, as package statestore describes it.
 type memoryStore struct {
 	mu       sync.Mutex
-	saved    map[progress.Key]progress.Save
+	saved    map[statestore.Key]statestore.Save
 	behavior behavior
 	calls    int
 }
@@ -217,13 +217,13 @@ type memoryStore struct {
 // behavior is how a memoryStore answers.
 type behavior struct {
 	delay time.Duration
-	err   error                    // nothing is stored
-	edit  func(*progress.Response) // after it was stored
+	err   error                      // nothing is stored
+	edit  func(*statestore.Response) // after it was stored
 }
 
-func newMemoryStore() *memoryStore { return &memoryStore{saved: map[progress.Key]progress.Save{}} }
+func newMemoryStore() *memoryStore { return &memoryStore{saved: map[statestore.Key]statestore.Save{}} }
 
-func (s *memoryStore) ShareProgress(ctx context.Context, req progress.Request) (resp progress.Response, err error) {
+func (s *memoryStore) ShareProgress(ctx context.Context, req statestore.Request) (resp statestore.Response, err error) {
 	s.mu.Lock()
 	s.calls++
 	how := s.behavior
@@ -243,7 +243,7 @@ func (s *memoryStore) ShareProgress(ctx context.Context, req progress.Request) (
 	return resp, nil
 }
 
-func (s *memoryStore) apply(req progress.Request) (resp progress.Response) {
+func (s *memoryStore) apply(req statestore.Request) (resp statestore.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, save := range req.Saves {
@@ -256,10 +256,10 @@ func (s *memoryStore) apply(req progress.Request) (resp progress.Response) {
 	for _, load := range req.Loads {
 		old, ok := s.saved[load.Key]
 		if !ok {
-			old.State = progress.State{Start: progress.NoStart, Epoch: progress.NoEpoch}
+			old.State = statestore.State{Start: statestore.NoStart, Epoch: statestore.NoEpoch}
 		}
-		s.saved[load.Key] = progress.Save{Lease: load.Lease, State: old.State}
-		resp.Loads = append(resp.Loads, progress.Loaded{State: old.State})
+		s.saved[load.Key] = statestore.Save{Lease: load.Lease, State: old.State}
+		resp.Loads = append(resp.Loads, statestore.Loaded{State: old.State})
 	}
 	return resp
 }
@@ -280,15 +280,15 @@ func (s *memoryStore) callCount() int {
 }
 
 // replace ends the lease of partition 0, as a reset or another leader does.
-func (s *memoryStore) replace(state progress.State) {
+func (s *memoryStore) replace(state statestore.State) {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.saved[key(0)] = progress.Save{State: state}
+	s.saved[key(0)] = statestore.Save{State: state}
 }
 
 // state returns the progress in partition 0.
-func (s *memoryStore) state() progress.State {
+func (s *memoryStore) state() statestore.State {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -30,7 +30,7 @@ func (b *broker) newPost() *post {
 	p := new(post)
 	p.Writer = deadletter.NewWriter(deadletter.Config{
 		Self: 1, Inbox: deadletter.Inbox{Image: b.Current, Replicas: b.replicas}, MaxRequestBytes: 32 << 20,
-		Leader: func(progress.Key) int32 {
+		Leader: func(statestore.Key) int32 {
 			if p.leaderless.Load() {
 				return metadata.NoLeader
 			}
@@ -141,11 +141,11 @@ func (b *broker) lettersCounted(result string) float64 {
 }
 
 // remind does what the group's coordinator does for a partition with waiting dead letters.
-func (b *broker) remind(partition progress.Key) {
+func (b *broker) remind(partition statestore.Key) {
 	Reminder{
-		Self: 1, Local: b.shares, Leader: func(progress.Key) int32 { return 1 },
-		Waiting: func(context.Context) []progress.Waiting {
-			return []progress.Waiting{{Group: "workers", Partitions: []progress.Key{partition}}}
+		Self: 1, Local: b.shares, Leader: func(statestore.Key) int32 { return 1 },
+		Waiting: func(context.Context) []statestore.Waiting {
+			return []statestore.Waiting{{Group: "workers", Partitions: []statestore.Key{partition}}}
 		},
 	}.round(b.t.Context())
 	synctest.Wait()
@@ -156,9 +156,9 @@ func (b *broker) rejectFirst(topic string) { b.rejectUpTo(topic, 0) }
 
 func (b *broker) rejectUpTo(topic string, last int64) {
 	t, _ := b.Current().Topic(topic)
-	at := progress.Key{Topic: t.ID}
+	at := statestore.Key{Topic: t.ID}
 	b.store.mu.Lock()
-	b.store.saved[at] = progress.Save{Epoch: progress.NoEpoch, Ranges: []progress.Range{{Last: last, Deliveries: 1, Reason: progress.Rejected}}}
+	b.store.saved[at] = statestore.Save{Epoch: statestore.NoEpoch, Ranges: []statestore.Range{{Last: last, Deliveries: 1, Reason: statestore.Rejected}}}
 	b.store.mu.Unlock()
 	b.remind(at)
 }

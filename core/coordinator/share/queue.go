@@ -3,14 +3,14 @@ package share
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // queue is one partition as one group sees it during one leader epoch; Kafka calls it a share-partition. Its group's
 // mutex guards it.
 type queue struct {
-	key    progress.Key
+	key    statestore.Key
 	group  *group
 	source Partition
 	epoch  int32
@@ -34,7 +34,7 @@ type queue struct {
 	courier *courier // nil unless records are archiving
 }
 
-func newQueue(g *group, key progress.Key, source Partition, epoch int32) *queue {
+func newQueue(g *group, key statestore.Key, source Partition, epoch int32) *queue {
 	return &queue{key: key, group: g, source: source, epoch: epoch, watchers: map[*replica.Watched]struct{}{}}
 }
 
@@ -45,12 +45,12 @@ func (q *queue) leads() bool {
 }
 
 // load starts from the stored state. It forgets the offsets that the log has lost since, as in an unclean election.
-func (q *queue) load(stored progress.State) error {
+func (q *queue) load(stored statestore.State) error {
 	if q.err != nil {
 		return q.err
 	}
 	q.window, q.storedEpoch = restore(stored), stored.Epoch
-	if stored.Epoch != progress.NoEpoch {
+	if stored.Epoch != statestore.NoEpoch {
 		_, end, err := q.source.EpochEnd(q.epoch, stored.Epoch)
 		if err != nil {
 			return err
@@ -124,11 +124,11 @@ func (q *queue) putBack(r *run, settings Settings) {
 		return
 	}
 	q.group.m.metrics.exhausted.Add(float64(r.size()))
-	q.archive(r, progress.Exhausted, settings)
+	q.archive(r, statestore.Exhausted, settings)
 }
 
 // archive ends the deliveries of a run. In a group with a dead-letter topic, the courier finishes it later.
-func (q *queue) archive(r *run, reason progress.Reason, settings Settings) {
+func (q *queue) archive(r *run, reason statestore.Reason, settings Settings) {
 	if !settings.DeadLetters {
 		r.finish()
 		return

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -27,7 +27,7 @@ type testQueue struct {
 func newTestQueue(settings Settings, batches ...batch) *testQueue {
 	b := &testQueue{settings: settings, batches: batches, now: time.Now()}
 	m := New(Config{Settings: func(string) Settings { return b.settings }}, nil, nil, slog.New(slog.DiscardHandler), nil)
-	b.queue = newQueue(newGroup(m, "g"), progress.Key{}, nil, 0)
+	b.queue = newQueue(newGroup(m, "g"), statestore.Key{}, nil, 0)
 	for i := range batches {
 		batches[i].at, batches[i].size = 100*i, 100
 	}
@@ -278,7 +278,7 @@ type shortened struct {
 func (s shortened) EpochEnd(_, epoch int32) (int32, int64, error) { return epoch, s.end, nil }
 
 func TestOffsetsThatTheLogHasLostAreDeliveredAgain(t *testing.T) {
-	stored := progress.State{Start: 10, Epoch: 3, Ranges: []progress.Range{{First: 10, Last: 11, Deliveries: 1}, {First: 12, Last: 19}}}
+	stored := statestore.State{Start: 10, Epoch: 3, Ranges: []statestore.Range{{First: 10, Last: 11, Deliveries: 1}, {First: 12, Last: 19}}}
 	for end, want := range map[int64]string{0: "[{0 29 1}]", 5: "[{5 29 1}]", 15: "[{10 11 2} {15 29 1}]", 20: "[{10 11 2} {20 29 1}]", -1: "[{10 11 2} {20 29 1}]"} {
 		b := newTestQueue(defaults, batch{first: 0, last: 29})
 		b.source = shortened{end: end}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -28,8 +28,8 @@ type Reminder struct {
 	Self    int32
 	Local   *Manager
 	Peers   interbroker.Caller
-	Waiting func(context.Context) []progress.Waiting
-	Leader  func(progress.Key) int32 // negative if there is none
+	Waiting func(context.Context) []statestore.Waiting
+	Leader  func(statestore.Key) int32 // negative if there is none
 	Log     *slog.Logger
 }
 
@@ -59,23 +59,23 @@ func (r Reminder) round(ctx context.Context) {
 	}
 }
 
-func (r Reminder) byLeader(all []progress.Waiting) map[int32][]progress.Waiting {
-	byLeader := map[int32][]progress.Waiting{}
+func (r Reminder) byLeader(all []statestore.Waiting) map[int32][]statestore.Waiting {
+	byLeader := map[int32][]statestore.Waiting{}
 	for _, w := range all {
-		partitions := map[int32][]progress.Key{}
+		partitions := map[int32][]statestore.Key{}
 		for _, key := range w.Partitions {
 			if leader := r.Leader(key); leader >= 0 {
 				partitions[leader] = append(partitions[leader], key)
 			}
 		}
 		for leader, keys := range partitions {
-			byLeader[leader] = append(byLeader[leader], progress.Waiting{Group: w.Group, Partitions: keys})
+			byLeader[leader] = append(byLeader[leader], statestore.Waiting{Group: w.Group, Partitions: keys})
 		}
 	}
 	return byLeader
 }
 
-func (r Reminder) remind(ctx context.Context, leader int32, waiting []progress.Waiting) (err error) {
+func (r Reminder) remind(ctx context.Context, leader int32, waiting []statestore.Waiting) (err error) {
 	if leader == r.Self {
 		_, err = r.Local.Resume(ctx, waiting)
 	} else {
@@ -85,7 +85,7 @@ func (r Reminder) remind(ctx context.Context, leader int32, waiting []progress.W
 }
 
 // Resume answers ResumeCall. It loads the queues that this broker leads, which starts their couriers.
-func (m *Manager) Resume(_ context.Context, waiting []progress.Waiting) (struct{}, error) {
+func (m *Manager) Resume(_ context.Context, waiting []statestore.Waiting) (struct{}, error) {
 	for _, w := range waiting {
 		m.mu.Lock()
 		g := m.enter(w.Group)
@@ -98,7 +98,7 @@ func (m *Manager) Resume(_ context.Context, waiting []progress.Waiting) (struct{
 	return struct{}{}, nil
 }
 
-func (g *group) resume(partitions []progress.Key) {
+func (g *group) resume(partitions []statestore.Key) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, key := range partitions {

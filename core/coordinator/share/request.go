@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -23,13 +23,13 @@ type Request struct {
 
 // Part is one partition of a request.
 type Part struct {
-	progress.Key
+	statestore.Key
 	Acknowledgements []Acknowledgement
 }
 
 // Result is the answer for one partition. The caller releases Records.
 type Result struct {
-	progress.Key
+	statestore.Key
 	Err, AckErr error
 	Acquired    []protocol.AcquiredRecords
 	Records     []protocol.Records
@@ -38,16 +38,16 @@ type Result struct {
 // results collects the answers of a request, one for each partition.
 type results struct {
 	list  []Result
-	index map[progress.Key]int
+	index map[statestore.Key]int
 	acked []change // they have to be stored before the request is answered
 }
 
 // of returns a partition's result, which is valid until the next call.
-func (rs *results) of(key progress.Key) *Result {
+func (rs *results) of(key statestore.Key) *Result {
 	i, found := rs.index[key]
 	if !found {
 		if rs.index == nil {
-			rs.index = map[progress.Key]int{}
+			rs.index = map[statestore.Key]int{}
 		}
 		i, rs.list = len(rs.list), append(rs.list, Result{Key: key})
 		rs.index[key] = i
@@ -95,7 +95,7 @@ func (m *Manager) Acknowledge(ctx context.Context, r Request) ([]Result, error) 
 
 // acknowledge applies a request's acknowledgements, and gives each of its partitions a result.
 func (s *session) acknowledge(r *Request) *results {
-	rs, acks := new(results), map[progress.Key][]Acknowledgement{}
+	rs, acks := new(results), map[statestore.Key][]Acknowledgement{}
 	for _, p := range r.Partitions {
 		rs.of(p.Key)
 		if len(p.Acknowledgements) > 0 {
@@ -113,7 +113,7 @@ func (s *session) acknowledge(r *Request) *results {
 	return rs
 }
 
-func (s *session) acknowledgeIn(key progress.Key, acks []Acknowledgement, r *Request) (change, error) {
+func (s *session) acknowledgeIn(key statestore.Key, acks []Acknowledgement, r *Request) (change, error) {
 	if err := r.Allow(key.Topic); err != nil {
 		return change{}, err
 	}

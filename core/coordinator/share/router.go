@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -23,14 +23,14 @@ type Router struct {
 }
 
 // ShareProgress implements Store.
-func (r Router) ShareProgress(ctx context.Context, req progress.Request) (resp progress.Response, err error) {
+func (r Router) ShareProgress(ctx context.Context, req statestore.Request) (resp statestore.Response, err error) {
 	switch broker, partition := r.Coordinator(req.Group); {
 	case broker < 0:
 		return resp, protocol.Errorf(protocol.CoordinatorNotAvailable, "the group has no coordinator")
 	case broker == r.Self:
 		return r.Local.ShareProgress(ctx, req)
 	default:
-		_, err = r.Peers.Call(ctx, broker, "share-"+strconv.Itoa(int(partition%lanes)), progress.Call, req, &resp)
+		_, err = r.Peers.Call(ctx, broker, "share-"+strconv.Itoa(int(partition%lanes)), statestore.Call, req, &resp)
 		return resp, err
 	}
 }

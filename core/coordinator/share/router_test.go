@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // peers answers the calls to other brokers.
@@ -26,7 +26,7 @@ func TestRouter(t *testing.T) {
 			got = fmt.Sprintf("broker %d on %s", broker, lane)
 			return nil
 		})
-		switch resp, err := r.ShareProgress(t.Context(), progress.Request{Loads: []progress.Load{{}}}); {
+		switch resp, err := r.ShareProgress(t.Context(), statestore.Request{Loads: []statestore.Load{{}}}); {
 		case protocol.CodeOf(err) == protocol.CoordinatorNotAvailable:
 			got = "no coordinator"
 		case len(resp.Loads) == 1:
@@ -43,7 +43,7 @@ func TestEndsOmitsWhatNoLeaderReports(t *testing.T) {
 		b.produce(0, 3)
 		const healthy, self, frozen = 0, 1, 2
 		leaders := []int32{self, self, self, healthy, healthy, frozen, -1}
-		e := Ends{Self: self, Replicas: b.find, Leader: func(k progress.Key) int32 { return leaders[k.Partition] }}
+		e := Ends{Self: self, Replicas: b.find, Leader: func(k statestore.Key) int32 { return leaders[k.Partition] }}
 		e.Peers = peers(func(ctx context.Context, broker int32, _ string, result any) error {
 			*result.(*[]int64) = []int64{7, -1, 2, 0} // two ends, then their starts
 			if broker == frozen {
@@ -51,12 +51,12 @@ func TestEndsOmitsWhatNoLeaderReports(t *testing.T) {
 			}
 			return ctx.Err()
 		})
-		var keys []progress.Key
+		var keys []statestore.Key
 		for p := range leaders {
 			keys = append(keys, key(int32(p)))
 		}
 		began := time.Now()
-		b.want("ends", e.Ends(b.t.Context(), keys), map[progress.Key]lag.Log{key(0): {End: 3}, key(1): {}, key(3): {Start: 2, End: 7}})
+		b.want("ends", e.Ends(b.t.Context(), keys), map[statestore.Key]grouplag.Log{key(0): {End: 3}, key(1): {}, key(3): {Start: 2, End: 7}})
 		b.want("the wait", time.Since(began), endsTimeout)
 		b.deposed.Store(true)
 		b.want("on a follower", len(e.Ends(b.t.Context(), keys[:2])), 0)

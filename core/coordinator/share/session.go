@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 )
@@ -30,13 +30,13 @@ type session struct {
 	connection uint64
 	unbind     func() bool // stops watching the connection; nil before the first request
 	lastUsed   time.Time
-	entries    map[progress.Key]*entry
+	entries    map[statestore.Key]*entry
 	watchlist  *replica.Watchlist
 }
 
 // entry is one partition of a session.
 type entry struct {
-	key     progress.Key
+	key     statestore.Key
 	watched *replica.Watched
 	queue   *queue             // nil until it has been fetched
 	failure protocol.ErrorCode // what the member was last told
@@ -45,7 +45,7 @@ type entry struct {
 func newSession(g *group, member string) *session {
 	return &session{
 		group: g, member: member, turn: make(chan struct{}, 1), interrupt: func() {},
-		entries: map[progress.Key]*entry{}, watchlist: replica.NewWatchlist(),
+		entries: map[statestore.Key]*entry{}, watchlist: replica.NewWatchlist(),
 	}
 }
 
@@ -117,7 +117,7 @@ func (s *session) bind(connection context.Context, id uint64) {
 
 // update adds and then removes partitions. A request that opens the session lists all of them.
 func (s *session) update(r *FetchRequest) error {
-	listed := make(map[progress.Key]bool, len(r.Partitions))
+	listed := make(map[statestore.Key]bool, len(r.Partitions))
 	added := 0
 	for _, p := range r.Partitions {
 		if !listed[p.Key] && s.entries[p.Key] == nil {
@@ -184,7 +184,7 @@ func (s *session) attach(e *entry, q *queue) {
 }
 
 // remove takes a partition out of the session. The member keeps its locks there. The caller holds the group's mutex.
-func (s *session) remove(key progress.Key) {
+func (s *session) remove(key statestore.Key) {
 	if e := s.entries[key]; e != nil {
 		s.attach(e, nil)
 		e.watched.Remove()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -141,7 +141,7 @@ func TestAResetReachesAnIdleQueue(t *testing.T) {
 		m.fetch()
 		finishAndReset := func() {
 			b.want("accept", m.fetch(acking(0, 1, accept)), "after 1s")
-			b.store.replace(progress.State{Epoch: progress.NoEpoch})
+			b.store.replace(statestore.State{Epoch: statestore.NoEpoch})
 		}
 		finishAndReset()
 		time.Sleep(absence)
@@ -171,7 +171,7 @@ func TestRefusedAcknowledgements(t *testing.T) {
 		b.want("a forbidden renewal", m.acknowledge(acking(0, 0, renew)), "0:ack:INVALID_RECORD_STATE")
 		b.want("the locks have stayed", m.acknowledge(acking(0, 1, accept, reject)), "")
 		b.want("twice", m.acknowledge(acking(1, 1, accept)), "0:ack:INVALID_RECORD_STATE")
-		b.want("beyond an empty window", m.acknowledge(acking(2, progress.MaxOffset, accept)), "0:ack:INVALID_RECORD_STATE")
+		b.want("beyond an empty window", m.acknowledge(acking(2, statestore.MaxOffset, accept)), "0:ack:INVALID_RECORD_STATE")
 	})
 }
 

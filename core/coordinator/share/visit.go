@@ -3,7 +3,7 @@ package share
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 )
@@ -157,7 +157,7 @@ func (q *queue) position(from int64, settings Settings) (_ int64, ok bool, err e
 	g.mu.Lock()
 	start := q.window.start
 	g.mu.Unlock()
-	if start == progress.NoStart { // only the fetch that reads can change that
+	if start == statestore.NoStart { // only the fetch that reads can change that
 		if start, err = q.initialOffset(settings); err != nil {
 			return 0, false, err
 		}
@@ -168,7 +168,7 @@ func (q *queue) position(from int64, settings Settings) (_ int64, ok bool, err e
 	if q.err != nil {
 		return 0, false, nil
 	}
-	if q.window.start == progress.NoStart {
+	if q.window.start == statestore.NoStart {
 		q.window.start = start
 		q.changed()
 	}

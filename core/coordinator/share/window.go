@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 )
 
 type state uint8
@@ -20,7 +20,7 @@ const (
 // status is what a run of offsets has in common. A finished run has no other fields.
 type status struct {
 	state      state
-	reason     progress.Reason // why it is archiving
+	reason     statestore.Reason // why it is archiving
 	deliveries int16
 	holder     string    // the member that has acquired it
 	expires    time.Time // of its lock
@@ -38,7 +38,7 @@ type window struct {
 	runs  []run // without gaps from start on
 }
 
-func restore(s progress.State) window {
+func restore(s statestore.State) window {
 	w := window{start: s.Start}
 	for _, r := range s.Ranges {
 		if r.First > w.end() {
@@ -57,8 +57,8 @@ func restore(s progress.State) window {
 	return w
 }
 
-func (w *window) progress() progress.State {
-	s := progress.State{Start: w.start}
+func (w *window) progress() statestore.State {
+	s := statestore.State{Start: w.start}
 	for _, r := range w.runs {
 		n := len(s.Ranges) - 1
 		switch {
@@ -66,7 +66,7 @@ func (w *window) progress() progress.State {
 		case n >= 0 && s.Ranges[n].Last+1 == r.first && s.Ranges[n].Deliveries == r.deliveries && s.Ranges[n].Reason == r.reason:
 			s.Ranges[n].Last = r.last
 		default:
-			s.Ranges = append(s.Ranges, progress.Range{First: r.first, Last: r.last, Deliveries: r.deliveries, Reason: r.reason})
+			s.Ranges = append(s.Ranges, statestore.Range{First: r.first, Last: r.last, Deliveries: r.deliveries, Reason: r.reason})
 		}
 	}
 	return s
@@ -94,7 +94,7 @@ func (w *window) nextAvailable(from int64) run {
 			return r
 		}
 	}
-	return run{first: max(w.end(), from), last: progress.MaxOffset}
+	return run{first: max(w.end(), from), last: statestore.MaxOffset}
 }
 
 // all reports whether the offsets from first to last are in the window and satisfy ok.

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -14,7 +14,7 @@ import (
 const (
 	// A call has at most this many partitions and, beyond its first partition, this many ranges.
 	callPartitions = 1000
-	callRanges     = progress.MaxRanges
+	callRanges     = statestore.MaxRanges
 
 	callTimeout  = 6 * time.Second // above the coordinator's own
 	firstBackoff = 5 * time.Millisecond
@@ -25,7 +25,7 @@ const (
 
 // call is one request to the coordinator.
 type call struct {
-	progress.Request
+	statestore.Request
 	loads []*queue
 	saves []change
 }
@@ -67,7 +67,7 @@ func (g *group) nextCall(ctx context.Context) *call {
 		}
 		delete(g.unsaved, q)
 		q.sequence++
-		save := progress.Save{Key: q.key, Lease: q.lease, Sequence: q.sequence, State: q.window.progress()}
+		save := statestore.Save{Key: q.key, Lease: q.lease, Sequence: q.sequence, State: q.window.progress()}
 		save.Epoch = max(q.epoch, q.storedEpoch) // under an earlier epoch, load would take the later offsets for lost
 		c.Saves, c.saves, ranges = append(c.Saves, save), append(c.saves, change{q, q.changes}), ranges+len(save.Ranges)
 	}
@@ -77,7 +77,7 @@ func (g *group) nextCall(ctx context.Context) *call {
 		}
 		delete(g.unloaded, q)
 		q.lease = rand.Uint64() | 1
-		c.Loads, c.loads = append(c.Loads, progress.Load{Key: q.key, LeaderEpoch: q.epoch, Lease: q.lease}), append(c.loads, q)
+		c.Loads, c.loads = append(c.Loads, statestore.Load{Key: q.key, LeaderEpoch: q.epoch, Lease: q.lease}), append(c.loads, q)
 	}
 	if g.writing = len(c.loads)+len(c.saves) > 0 && ctx.Err() == nil; !g.writing {
 		return nil
@@ -85,7 +85,7 @@ func (g *group) nextCall(ctx context.Context) *call {
 	return c
 }
 
-func (g *group) send(ctx context.Context, c *call) (progress.Response, error) {
+func (g *group) send(ctx context.Context, c *call) (statestore.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	began := time.Now()
@@ -97,7 +97,7 @@ func (g *group) send(ctx context.Context, c *call) (progress.Response, error) {
 	return resp, err
 }
 
-func (g *group) finishCall(c *call, resp progress.Response) {
+func (g *group) finishCall(c *call, resp statestore.Response) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i, q := range c.loads {

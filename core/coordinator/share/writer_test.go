@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -61,7 +61,7 @@ func TestAFailedCallIsRepeated(t *testing.T) {
 	}{
 		"refused":    {behavior{err: errMoving}, "5ms"},
 		"unanswered": {behavior{delay: time.Hour}, "6.005s"},
-		"incomplete": {behavior{edit: func(r *progress.Response) { *r = progress.Response{} }}, "5ms"},
+		"incomplete": {behavior{edit: func(r *statestore.Response) { *r = statestore.Response{} }}, "5ms"},
 	} {
 		withBroker(t, func(b *broker) {
 			b.produce(0, 2)
@@ -105,9 +105,9 @@ func TestTheWriterGivesUp(t *testing.T) {
 func TestAFencedLeaderDeliversNothing(t *testing.T) {
 	withBroker(t, func(b *broker) {
 		m := b.holder()
-		b.store.replace(progress.State{Start: 3})
+		b.store.replace(statestore.State{Start: 3})
 		b.want("records that were accepted elsewhere", m.fetch(acking(0, 0, accept)), "0:ack:NOT_LEADER_OR_FOLLOWER")
-		b.store.behave(behavior{edit: func(r *progress.Response) { r.Loads[0] = progress.Loaded{Error: protocol.FencedLeaderEpoch} }})
+		b.store.behave(behavior{edit: func(r *statestore.Response) { r.Loads[0] = statestore.Loaded{Error: protocol.FencedLeaderEpoch} }})
 		b.want("a refused load", m.fetch(), "after 1s")
 		b.want("its attempts", b.store.callCount(), 1)
 		b.store.behave(behavior{})
@@ -119,7 +119,7 @@ func TestAFencedLeaderDeliversNothing(t *testing.T) {
 func TestADeposedLeaderDoesNotUndoAcceptances(t *testing.T) {
 	withBroker(t, func(b *broker) {
 		b.produce(0, 2)
-		b.store.replace(progress.State{Start: 4, Epoch: 1})
+		b.store.replace(statestore.State{Start: 4, Epoch: 1})
 		m := b.member("m")
 		m.fetch()
 		b.want("on the deposed leader", b.member("other").fetch(), "after 1s")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
@@ -27,7 +27,7 @@ const autoCreateTimeout = 5 * time.Second
 //	v13  an error of the whole request (KIP-1102), which a broker never has; see lost.go
 //
 // A partition without a leader is reported with leader -1 and its last epoch. Quorate's own tools ask for more in a
-// tagged field: see package replicationstatus.
+// tagged field: see package logletstatus.
 func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	resp := kmsg.NewPtrMetadataResponse()
 	asksToCreate := req.Version < 4 || req.AllowAutoTopicCreation
@@ -65,7 +65,7 @@ func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.Metada
 	if len(resp.Brokers) == 0 && s.Kind == Client {
 		return nil, errNoBrokers
 	}
-	if replicationstatus.Requested(req) {
+	if logletstatus.Requested(req) {
 		a.attachReplication(c, s.Listener, req, resp)
 	}
 	return resp, nil

@@ -8,12 +8,12 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
 )
 
 // overlapping lists the calls that wait for replication.
-var overlapping = []string{progress.Call, deadletter.Call}
+var overlapping = []string{statestore.Call, deadletter.Call}
 
 // envelopes lets the calls for share groups overlap. All others keep their order.
 func (a *controllerAPI) envelopes(p *pipeline) beginFunc {

@@ -10,19 +10,19 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // describeShareGroupOffsets answers DescribeShareGroupOffsets (key 90), v0 to v1. A group without topics stands for all
-// partitions that it has read. An offset or a lag that is not known is -1. lag.AskFinished adds the finished offsets.
+// partitions that it has read. An offset or a lag that is not known is -1. grouplag.AskFinished adds the finished offsets.
 //
 //	v1  the lag, for which the coordinator asks the partitions' leaders (KIP-1226)
 func (a *shareAPI) describeShareGroupOffsets(ctx context.Context, s *Session, req *kmsg.DescribeShareGroupOffsetsRequest) (*kmsg.DescribeShareGroupOffsetsResponse, error) {
 	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
 	c := a.auth.access(s, a.images.Current())
-	lags := map[progress.Key][]pendingLag{}
+	lags := map[statestore.Key][]pendingLag{}
 	for _, in := range req.Groups {
 		out := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: in.GroupID}
 		var err error
@@ -42,11 +42,11 @@ func (a *shareAPI) describeShareGroupOffsets(ctx context.Context, s *Session, re
 
 // pendingLag is a field of a response that waits for the end of a partition.
 type pendingLag struct {
-	state progress.State
+	state statestore.State
 	field *int64
 }
 
-func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeShareGroupOffsetsRequestGroup, lags map[progress.Key][]pendingLag) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, err error) {
+func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeShareGroupOffsetsRequestGroup, lags map[statestore.Key][]pendingLag) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, err error) {
 	if err := c.require(acl.Describe, groupNamed(in.GroupID)); err != nil {
 		return nil, err
 	}
@@ -65,13 +65,13 @@ func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeS
 			out.TopicID = topic.ID
 		}
 		for i, index := range t.Partitions {
-			p, key := &out.Partitions[i], progress.Key{Topic: out.TopicID, Partition: index}
-			p.Partition, p.StartOffset, p.Lag = index, progress.NoStart, -1 // as in Kafka, the leader epoch stays 0
+			p, key := &out.Partitions[i], statestore.Key{Topic: out.TopicID, Partition: index}
+			p.Partition, p.StartOffset, p.Lag = index, statestore.NoStart, -1 // as in Kafka, the leader epoch stays 0
 			p.ErrorCode, p.ErrorMessage = codeAndMessage(denied)
-			if state, read := states[key]; read && state.Start != progress.NoStart {
+			if state, read := states[key]; read && state.Start != statestore.NoStart {
 				p.StartOffset, lags[key] = state.Start, append(lags[key], pendingLag{state, &p.Lag})
-				if lag.AsksFinished(&in) {
-					lag.AttachFinished(p, state.Position().Finished)
+				if grouplag.AsksFinished(&in) {
+					grouplag.AttachFinished(p, state.Position().Finished)
 				}
 				if partition := c.img.Partition(key.Topic, index); partition != nil {
 					p.LeaderEpoch = partition.LeaderEpoch
@@ -84,7 +84,7 @@ func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeS
 }
 
 // topicsRead lists the partitions of states that the client may describe, in order.
-func (c access) topicsRead(states map[progress.Key]progress.State) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
+func (c access) topicsRead(states map[statestore.Key]statestore.State) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
 	byTopic := map[metadata.UUID][]int32{}
 	for key := range states {
 		byTopic[key.Topic] = append(byTopic[key.Topic], key.Partition)

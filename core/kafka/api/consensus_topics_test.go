@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
@@ -152,10 +152,10 @@ func TestOnlyABackendWaitsForOffers(t *testing.T) {
 // reporting describes every topic that it is given, and one failing backend.
 type reporting struct{ ConsensusTopics }
 
-func (reporting) Report(_ *metadata.Image, topics []*metadata.Topic) replicationstatus.Report {
-	r := replicationstatus.Report{Topics: map[string]replicationstatus.Topic{}, Troubles: []replicationstatus.Trouble{{Broker: 1}}}
+func (reporting) Report(_ *metadata.Image, topics []*metadata.Topic) logletstatus.Report {
+	r := logletstatus.Report{Topics: map[string]logletstatus.Topic{}, Troubles: []logletstatus.Trouble{{Broker: 1}}}
 	for _, t := range topics {
-		r.Topics[t.Name] = replicationstatus.Topic{Wanted: "raft"}
+		r.Topics[t.Name] = logletstatus.Topic{Wanted: "raft"}
 	}
 	return r
 }
@@ -173,13 +173,13 @@ func TestReplicationReportFollowsACLs(t *testing.T) {
 		}{{"User:root", true, 1}, {"User:root", false, 0}, {"User:alice", true, 0}} {
 			req := &kmsg.MetadataRequest{Version: 12, Topics: topics}
 			if tt.asks {
-				replicationstatus.Request(req)
+				logletstatus.Request(req)
 			}
 			resp, err := a.metadata(t.Context(), &Session{Kind: Client, Principal: tt.principal, Listener: "clients"}, req)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r, err := replicationstatus.Read(resp); err != nil || len(r.Topics) != tt.want || len(r.Troubles) != tt.want {
+			if r, err := logletstatus.Read(resp); err != nil || len(r.Topics) != tt.want || len(r.Troubles) != tt.want {
 				t.Errorf("%+v, topics %v: got %+v, %v", tt, topics, r, err)
 			}
 		}

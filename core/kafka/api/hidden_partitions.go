@@ -1,13 +1,13 @@
 package api
 
 import (
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // countHidden lets a client that may describe the cluster see an outage of topics whose names it may not see.
-func (a *metadataAPI) countHidden(c access, listener string) *replicationstatus.Hidden {
-	var hidden replicationstatus.Hidden
+func (a *metadataAPI) countHidden(c access, listener string) *logletstatus.Hidden {
+	var hidden logletstatus.Hidden
 	var topics []*metadata.Topic
 	for t := range c.img.Topics() {
 		if !c.hides(t.Name) {

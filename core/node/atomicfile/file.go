@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -192,7 +192,7 @@ func (f *File) replace(content []byte) error {
 	if err := os.Rename(draft.Name(), f.path); err != nil {
 		return err
 	}
-	return sdkdir.Sync(filepath.Dir(f.path))
+	return durablefs.Sync(filepath.Dir(f.path))
 }
 
 func cannotWrite(path string, err error) error {

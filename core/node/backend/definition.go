@@ -10,7 +10,7 @@ import (
 	"os"
 	"slices"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -140,7 +140,7 @@ func (all definitions) writeTo(path string) error {
 	if now, err := os.ReadFile(path); err == nil && bytes.Equal(now, content) {
 		return nil
 	}
-	return sdkdir.WriteFile(path, content)
+	return durablefs.WriteFile(path, content)
 }
 
 // fromFile returns the configuration's definition of a backend, with the port of consensus/peer.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -22,7 +22,7 @@ import (
 // Metadata launches the backends of a node's metadata log, and keeps their directories. It implements backendswitch.Node.
 type Metadata struct {
 	Launcher
-	// Moving is [nodeidentity.Keeper.Moving], or nil. Set it before the first launch.
+	// Moving is [diskadmission.Keeper.Moving], or nil. Set it before the first launch.
 	Moving func(generation uint64) (all, absent []consensus.Member)
 
 	processes processes
@@ -132,7 +132,7 @@ func makeLogDir(dir string) error {
 		return err
 	}
 	parent := filepath.Dir(dir)
-	return errors.Join(sdkdir.Sync(parent), sdkdir.Sync(filepath.Dir(parent)))
+	return errors.Join(durablefs.Sync(parent), durablefs.Sync(filepath.Dir(parent)))
 }
 
 // accept checks that a backend is the one that was meant, and remembers its definition.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/certreload"
 	"github.com/quorate/quorate/core/node/configs"
@@ -134,7 +134,7 @@ func isPassing(err error) bool {
 	if errors.Is(err, fs.ErrPermission) && !ofPlugin {
 		return true
 	}
-	return slices.ContainsFunc([]error{context.Canceled, syscall.ENOSPC, syscall.EDQUOT, sdkdir.ErrLocked}, func(passing error) bool {
+	return slices.ContainsFunc([]error{context.Canceled, syscall.ENOSPC, syscall.EDQUOT, durablefs.ErrLocked}, func(passing error) bool {
 		return errors.Is(err, passing)
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
@@ -48,7 +48,7 @@ func (t *Topics) Label(name string, g consensus.GroupID, labels []loglet.Label) 
 	if err != nil {
 		return err
 	}
-	return sdkdir.WriteFile(dir.Labels(g), loglet.EncodeLabels(labels))
+	return durablefs.WriteFile(dir.Labels(g), loglet.EncodeLabels(labels))
 }
 
 // OnStore implements loglet.Node. It asks the plugin unless the survey has, which it does not for a backend that the
@@ -130,7 +130,7 @@ func awaitLock(f *os.File) error {
 	tick := time.NewTicker(lockPoll)
 	defer tick.Stop()
 	for deadline := time.Now().Add(pluginExitTimeout); ; <-tick.C {
-		if err := sdkdir.Lock(f); !errors.Is(err, sdkdir.ErrLocked) || time.Now().After(deadline) {
+		if err := durablefs.Lock(f); !errors.Is(err, durablefs.ErrLocked) || time.Now().After(deadline) {
 			return err
 		}
 	}

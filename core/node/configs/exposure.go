@@ -6,7 +6,7 @@ import (
 )
 
 // ConsoleExposure says what anonymous visitors from other machines can do in the console, and which setting stops them.
-// It returns "" if admin.Gate admits none.
+// It returns "" if httpserver.Gate admits none.
 func (c *Config) ConsoleExposure() string {
 	console := c.Admin.Console
 	if console.Mode == "off" || console.Anonymous == "none" || !c.adminAdmitsAnonymous() {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/core/parse"
 	mirrorsource "github.com/quorate/quorate/core/replication/mirror/source"
 )
@@ -37,7 +37,7 @@ func (s MirrorSource) Open() (_ mirrorsource.Config, key string, err error) {
 	if err != nil {
 		return mirrorsource.Config{}, "bootstrap", err
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(dialer.Limited(sourceDialTimeout))}
+	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(dnsfallback.Limited(sourceDialTimeout))}
 	if encrypted = encrypted || s.TLS != (SourceTLS{}); encrypted {
 		if _, key, err := s.TLS.read(); err != nil && !slices.ContainsFunc([]string{s.TLS.CA, s.TLS.Cert, s.TLS.Key}, isUnwritten) {
 			return mirrorsource.Config{}, join("tls", key), err

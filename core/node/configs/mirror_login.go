@@ -17,7 +17,7 @@ import (
 	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/auth/pemfile"
 )
@@ -68,8 +68,8 @@ func (t SourceTLS) dial(ctx context.Context, _, address string) (net.Conn, error
 			return nil, err
 		}
 	}
-	return dialer.Within(ctx, sourceDialTimeout, func(ctx context.Context) (net.Conn, error) {
-		socket, err := dialer.Dial(ctx, address)
+	return dnsfallback.Within(ctx, sourceDialTimeout, func(ctx context.Context) (net.Conn, error) {
+		socket, err := dnsfallback.Dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"syscall"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -184,11 +184,11 @@ func lockDir(path string, id Identity, flags int) (*Dir, error) {
 	if err != nil {
 		return nil, unusable(path, err)
 	}
-	err = sdkdir.Lock(lock)
+	err = durablefs.Lock(lock)
 	if err == nil {
 		return &Dir{Path: path, id: id, lock: lock}, nil
 	}
-	if errors.Is(err, sdkdir.ErrLocked) {
+	if errors.Is(err, durablefs.ErrLocked) {
 		err = fmt.Errorf("data directory %s is in use by another quorate process: stop that process, or set node/data_dir to another directory", path)
 	} else {
 		err = fmt.Errorf("data directory %s cannot be locked: %w; an NFS server needs its lock service, or set node/data_dir to a directory on a local disk", path, bare(err))
@@ -219,7 +219,7 @@ func bare(err error) error {
 // CheckSyncs refuses a directory on a file system that cannot sync directories. Empty names are ignored.
 func CheckSyncs(dirs ...string) error {
 	for _, dir := range dirs {
-		if dir != "" && !sdkdir.CanSync(dir) {
+		if dir != "" && !durablefs.CanSync(dir) {
 			return fmt.Errorf("the file system of %s cannot sync directories, so a power cut could lose acknowledged records; use a local disk, or accept that with node/allow_unsynced: true", dir)
 		}
 	}
@@ -395,7 +395,7 @@ func (d *Dir) writeMeta(id Identity, r Replica, g Generations) error {
 	if now, err := os.ReadFile(path); err == nil && string(now) == content {
 		return nil // skip the write, so that an unchanged node can start on a full disk
 	}
-	if err := sdkdir.WriteFile(path, []byte(content)); err != nil {
+	if err := durablefs.WriteFile(path, []byte(content)); err != nil {
 		return unusable(d.Path, err)
 	}
 	return nil

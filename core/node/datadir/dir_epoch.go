@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // maxDirEpochs is how many directories of one backend the data directory remembers. A start without the right disk creates
@@ -60,13 +60,13 @@ func (t TopicsDir) Epoch(replica uint64) (_ *DirEpoch, older bool, _ error) {
 func (e *DirEpoch) Advance() error {
 	e.own.count++
 	content := e.own.appendTo(nil)
-	if err := sdkdir.WriteFile(e.inner, content); err != nil {
+	if err := durablefs.WriteFile(e.inner, content); err != nil {
 		return err
 	}
 	for _, c := range e.others[:min(len(e.others), maxDirEpochs-1)] {
 		content = c.appendTo(content)
 	}
-	return sdkdir.WriteFile(e.outer, content)
+	return durablefs.WriteFile(e.outer, content)
 }
 
 // readCounters skips damaged lines.

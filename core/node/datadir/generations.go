@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
@@ -186,7 +186,7 @@ func (d *Dir) Tidy() error {
 	}
 	if len(g.unused) > 0 {
 		g.unused = nil // also after a failure, which the caller reports, so that the list stays short
-		errs = append(errs, sdkdir.Sync(logPath(d.Path, "")), d.record(g))
+		errs = append(errs, durablefs.Sync(logPath(d.Path, "")), d.record(g))
 	}
 	return errors.Join(errs...)
 }
@@ -210,7 +210,7 @@ func retire(dir string) error {
 	if err := os.Rename(dir, dir+retiredSuffix); err != nil {
 		return err
 	}
-	return sdkdir.Sync(filepath.Dir(dir))
+	return durablefs.Sync(filepath.Dir(dir))
 }
 
 // record writes g, and keeps the rest of metaFile.

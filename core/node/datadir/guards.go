@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // These files name the kinds of security that the node last served with. Release 06776868 refuses to start if guardsFile has
@@ -52,7 +52,7 @@ func (d *Dir) SetGuards(guards []string) error {
 		if had, err := d.wordsIn(file); err == nil && slices.Equal(had, words) {
 			continue
 		}
-		if err := sdkdir.WriteFile(filepath.Join(d.Path, file), []byte(strings.Join(words, " ")+"\n")); err != nil {
+		if err := durablefs.WriteFile(filepath.Join(d.Path, file), []byte(strings.Join(words, " ")+"\n")); err != nil {
 			return err
 		}
 	}

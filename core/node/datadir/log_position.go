@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // logPositionFile is the broker's only file in the directory of a metadata log.
 const logPositionFile = ".quorate-stamp"
 
-// LogPosition implements nodeidentity.LogPosition for the current generation of the metadata log.
+// LogPosition implements diskadmission.LogPosition for the current generation of the metadata log.
 type LogPosition struct{ Dir *Dir }
 
 // Read returns 0 after any error. The backend reports a directory that cannot be read.
@@ -31,7 +31,7 @@ func (p LogPosition) Write(position uint64) error {
 	if err != nil {
 		return err
 	}
-	return sdkdir.WriteFile(filepath.Join(dir, logPositionFile), counter{"position", position}.appendTo(nil))
+	return durablefs.WriteFile(filepath.Join(dir, logPositionFile), counter{"position", position}.appendTo(nil))
 }
 
 // removeLogPosition removes what "mv DIR/*" leaves behind. A backend starts no new log beside a file that it does not know.
@@ -50,7 +50,7 @@ func removeLogPosition(dir string) error {
 		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
-		if err := sdkdir.Sync(dir); err != nil {
+		if err := durablefs.Sync(dir); err != nil {
 			return err
 		}
 	}

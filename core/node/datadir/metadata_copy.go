@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // MetadataCopyOf returns the file in which a member keeps its own copy of the metadata; see package recoverysnapshot.
@@ -17,7 +17,7 @@ func (r *Restore) stagedCopy() string { return MetadataCopyOf(r.Path) + ".restor
 // StageCopy stores the restored metadata, which Commit makes the node's copy. The cluster can then leave the new backend
 // even if that never starts. Call it before Prepare.
 func (r *Restore) StageCopy(content []byte) error {
-	if err := sdkdir.WriteFile(r.stagedCopy(), content); err != nil {
+	if err := durablefs.WriteFile(r.stagedCopy(), content); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil
@@ -29,5 +29,5 @@ func (r *Restore) adoptCopy() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return sdkdir.Sync(r.Path)
+	return durablefs.Sync(r.Path)
 }

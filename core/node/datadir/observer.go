@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // membersFile holds the cluster listeners of the metadata log's members, as an observer last knew
@@ -43,7 +43,7 @@ func (d *Dir) SetMembers(addresses map[int32]string) error {
 	if err != nil {
 		return err
 	}
-	return sdkdir.WriteFile(filepath.Join(d.Path, membersFile), append(content, '\n'))
+	return durablefs.WriteFile(filepath.Join(d.Path, membersFile), append(content, '\n'))
 }
 
 // Incarnation returns the incarnation of the cluster that the node last took part in.
@@ -70,7 +70,7 @@ func (d *Dir) Observe(incarnation string) error {
 	if err := d.setAsideTopics(); err != nil {
 		return err
 	}
-	if err := sdkdir.WriteFile(filepath.Join(d.Path, observedFile), []byte(incarnation+"\n")); err != nil {
+	if err := durablefs.WriteFile(filepath.Join(d.Path, observedFile), []byte(incarnation+"\n")); err != nil {
 		return unusable(d.Path, err)
 	}
 	return nil
@@ -92,7 +92,7 @@ func (d *Dir) forgetObserved() error {
 	if err != nil {
 		return unusable(d.Path, err)
 	}
-	if err := sdkdir.Sync(d.Path); err != nil {
+	if err := durablefs.Sync(d.Path); err != nil {
 		return unusable(d.Path, err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 )
 
@@ -111,7 +111,7 @@ func (d *Dir) freshDir(dir string) error {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	if err == nil {
-		err = sdkdir.Sync(d.Path)
+		err = durablefs.Sync(d.Path)
 	}
 	if err != nil {
 		return unusable(d.Path, err)
@@ -122,7 +122,7 @@ func (d *Dir) freshDir(dir string) error {
 // Complete replaces the old log with the new one, which must be complete and closed. It
 // returns the path at which the old log is kept.
 func (r *Recovery) Complete(incarnation string) (kept string, err error) {
-	if err := sdkdir.WriteFile(r.recoveryMarker(), []byte(incarnation+"\n")); err != nil {
+	if err := durablefs.WriteFile(r.recoveryMarker(), []byte(incarnation+"\n")); err != nil {
 		return "", unusable(r.Path, err)
 	}
 	return r.swap(incarnation)
@@ -139,7 +139,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 		err = nil
 	}
 	if err == nil {
-		err = sdkdir.Sync(filepath.Dir(built))
+		err = durablefs.Sync(filepath.Dir(built))
 	}
 	if err != nil {
 		return kept, unusable(r.Path, err)
@@ -177,7 +177,7 @@ func (d *Dir) replaceLogs(built string) (kept string, err error) {
 	if _, err := moveAside(d.LogDir()); err != nil { // left over from an earlier use of the backend
 		return kept, err
 	}
-	if err := sdkdir.Sync(filepath.Dir(built)); err != nil {
+	if err := durablefs.Sync(filepath.Dir(built)); err != nil {
 		return kept, err
 	}
 	return kept, os.Rename(built, d.LogDir())

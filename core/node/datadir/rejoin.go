@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/humanize"
 )
@@ -117,7 +117,7 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 		kept = append(kept, to)
 	}
 	if len(kept) > 0 {
-		if err := sdkdir.Sync(logPath(d.Path, "")); err != nil {
+		if err := durablefs.Sync(logPath(d.Path, "")); err != nil {
 			return kept, unusable(d.Path, err)
 		}
 	}

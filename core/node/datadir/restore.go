@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -133,7 +133,7 @@ func (r *Restore) MakeLogsDir() error {
 	if err := os.MkdirAll(filepath.Dir(r.LogDir()), 0o700); err != nil {
 		return unusable(r.Path, err)
 	}
-	if err := sdkdir.Sync(r.Path); err != nil {
+	if err := durablefs.Sync(r.Path); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil
@@ -145,7 +145,7 @@ func (r *Restore) Prepare(s Switch) error {
 	if err != nil {
 		return err
 	}
-	if err := sdkdir.WriteFile(r.restoreMarker(), append(content, '\n')); err != nil {
+	if err := durablefs.WriteFile(r.restoreMarker(), append(content, '\n')); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil
@@ -214,7 +214,7 @@ func (r *Restore) forgetDefinitions(s Switch) error {
 	if err := disk.RemoveIfThere(disk.OS{}, DefinitionsOf(r.Path)); err != nil {
 		return err
 	}
-	return sdkdir.Sync(logPath(r.Path, ""))
+	return durablefs.Sync(logPath(r.Path, ""))
 }
 
 // moveLogs puts the new log in place, unless it is there already. An observer has none.
@@ -228,7 +228,7 @@ func (r *Restore) moveLogs(built string, s Switch) error {
 	if _, err := r.replaceLogs(built); err != nil {
 		return err
 	}
-	return sdkdir.Sync(filepath.Dir(built))
+	return durablefs.Sync(filepath.Dir(built))
 }
 
 // moveAll makes the moves that have not been made yet, durably. It never replaces anything.
@@ -242,7 +242,7 @@ func moveAll(dir string, moves []Move) error {
 			return err
 		}
 	}
-	return sdkdir.Sync(dir)
+	return durablefs.Sync(dir)
 }
 
 func (r *Restore) removeMarker() error {
@@ -253,7 +253,7 @@ func (r *Restore) removeMarker() error {
 	if err != nil {
 		return unusable(r.Path, err)
 	}
-	if err := sdkdir.Sync(filepath.Dir(r.restoreMarker())); err != nil {
+	if err := durablefs.Sync(filepath.Dir(r.restoreMarker())); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 func (d *Dir) spentFile(flag string) string { return filepath.Join(d.Path, flag+".spent") }
@@ -21,7 +21,7 @@ func (d *Dir) IsSpent(flag string) (bool, error) {
 }
 
 // Spend durably records that the node has started with a flag that is meant for one start.
-func (d *Dir) Spend(flag string) error { return sdkdir.WriteFile(d.spentFile(flag), nil) }
+func (d *Dir) Spend(flag string) error { return durablefs.WriteFile(d.spentFile(flag), nil) }
 
 // Renew undoes Spend. It does not sync, because a flag that stays spent does no harm.
 func (d *Dir) Renew(flag string) error {

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/consensus"
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
@@ -76,11 +76,11 @@ func (t TopicsDir) Create() error {
 		return err
 	}
 	logs := filepath.Dir(t.Root)
-	return errors.Join(sdkdir.Sync(t.current()), sdkdir.Sync(t.Root), sdkdir.Sync(logs), sdkdir.Sync(filepath.Dir(logs)))
+	return errors.Join(durablefs.Sync(t.current()), durablefs.Sync(t.Root), durablefs.Sync(logs), durablefs.Sync(filepath.Dir(logs)))
 }
 
 // Discard removes the data. The backend must have stopped. A crash leaves all of it in use, or none.
-func (t TopicsDir) Discard() error { return t.discard(sdkdir.Sync) }
+func (t TopicsDir) Discard() error { return t.discard(durablefs.Sync) }
 
 func (t TopicsDir) discard(syncDir func(string) error) error {
 	gone := t.current() + discardedSuffix
@@ -118,7 +118,7 @@ func (t TopicsDir) SetAside() error {
 	if err := os.RemoveAll(t.current() + copyingSuffix); err != nil {
 		return err
 	}
-	return sdkdir.Sync(t.Root)
+	return durablefs.Sync(t.Root)
 }
 
 // CopyAside is like SetAside, but the data also stays in use. Only a complete copy is set aside, and the next call
@@ -141,7 +141,7 @@ func (t TopicsDir) copyAside(syncCopy func(string) error) error {
 		err = os.Rename(partial, to)
 	}
 	if err == nil {
-		err = sdkdir.Sync(t.Root)
+		err = durablefs.Sync(t.Root)
 	}
 	if err != nil { // the copy cannot be trusted, and every retry would add another
 		return errors.Join(err, os.RemoveAll(partial), os.RemoveAll(to))

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/atomicfile"
@@ -78,7 +78,7 @@ func (n stopped) checkExportable(dir *datadir.Dir) error {
 	if next := n.logs.Next; next != nil { // the other nodes may have left this log
 		return switchError(id, n.logs.Current.Backend, next.Backend)
 	}
-	moved, err := nodeidentity.HasMoved(dir.Path, n.cfg.Cluster.Advertise)
+	moved, err := diskadmission.HasMoved(dir.Path, n.cfg.Cluster.Advertise)
 	if err != nil {
 		return err
 	}
@@ -97,5 +97,5 @@ func (n stopped) checkExportable(dir *datadir.Dir) error {
 		return err
 	}
 	local.LogPosition = datadir.LogPosition{Dir: dir}
-	return nodeidentity.CheckStoppedLog(dir.Path, local)
+	return diskadmission.CheckStoppedLog(dir.Path, local)
 }

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -21,12 +21,12 @@ import (
 // present is the newest metadata on one node's disk, from its log or from its copy.
 type present struct {
 	image    *metadata.Image // nil if the node has none
-	position *metadatarestore.Position
+	position *restoreplan.Position
 	backend  string    // of the log that was read, which during a switch may not be the recorded one
 	copied   time.Time // zero unless the image comes from the copy
 
 	changed time.Time // when the copy was written, if there is one
-	applied nodeidentity.Applied
+	applied diskadmission.Applied
 	halted  bool // the log has been stopped, because its replicas differ
 
 	logErr, copyErr error // why each cannot be used
@@ -71,7 +71,7 @@ var errBehindCopy = errors.New("it lacks entries that the node has applied")
 
 func (p *present) take(img *metadata.Image, incarnation string, term, index uint64) {
 	p.image = img
-	p.position = &metadatarestore.Position{
+	p.position = &restoreplan.Position{
 		Incarnation: incarnation, Generation: img.Switch.Generation, Term: term, Index: index, BrokerEpoch: img.NextBrokerEpoch,
 	}
 }
@@ -105,7 +105,7 @@ func isHalted(dataDir string, img *metadata.Image) (bool, error) {
 	if err != nil || img == nil {
 		return false, err
 	}
-	return slices.ContainsFunc(findings.Current().Stops, func(s checksum.Stop) bool {
+	return slices.ContainsFunc(findings.Current().Stops, func(s logchecksum.Stop) bool {
 		// An image has no lineage if the very first checksum was wrong. Nor has one that a restore has just written, and
 		// the stop is then that of the former log.
 		unnamed := img.Lineage == 0 && img.Index > 0 && s.Limit == img.Index

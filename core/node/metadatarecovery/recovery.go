@@ -13,15 +13,15 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
@@ -146,7 +146,7 @@ func (r *Recovery) missedDeletions(cfg configs.Config, img *metadata.Image, memb
 	}
 	missed := map[int32][]partitiondirs.Deletion{}
 	for id := range keeping {
-		missed[id] = metadatarestore.MissedDeletions(img, id, copies)
+		missed[id] = restoreplan.MissedDeletions(img, id, copies)
 	}
 	return missed
 }
@@ -182,7 +182,7 @@ func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
 
 // discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
 func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]partitiondirs.Copy) ([]int32, error) {
-	nodes, err := nodeidentity.LastMembers(cfg.Node.DataDir)
+	nodes, err := diskadmission.LastMembers(cfg.Node.DataDir)
 	if len(nodes) == 0 {
 		nodes = membership.Founders(cfg.Cluster.Peers)
 	}
@@ -197,23 +197,23 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]pa
 
 // recovered returns the image that the new log starts with. It refuses if an observer would serve deleted records.
 func recovered(img *metadata.Image, copies map[int32][]partitiondirs.Copy, missed map[int32][]partitiondirs.Deletion, discarded []int32) (*metadata.Image, error) {
-	img, err := metadatarestore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
+	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
 	}
-	if img, err = metadatarestore.PreferComplete(img, copies); err != nil {
+	if img, err = restoreplan.PreferComplete(img, copies); err != nil {
 		return nil, err
 	}
-	if img, err = metadatarestore.PreferTrimmed(img, copies, missed); err != nil {
+	if img, err = restoreplan.PreferTrimmed(img, copies, missed); err != nil {
 		return nil, err
 	}
-	if img, err = metadatarestore.WithoutDiscarded(img, discarded); err != nil {
+	if img, err = restoreplan.WithoutDiscarded(img, discarded); err != nil {
 		return nil, err
 	}
-	if img, err = metadatarestore.ChooseHistories(img, copies); err != nil {
+	if img, err = restoreplan.ChooseHistories(img, copies); err != nil {
 		return nil, err
 	}
-	if revived := metadatarestore.Revived(img, copies, missed); len(revived) > 0 {
+	if revived := restoreplan.Revived(img, copies, missed); len(revived) > 0 {
 		return nil, refused(fmt.Errorf("a recovery would bring deleted records back, because it cannot change the copies on observers that still have them, such as %s; %s",
 			revived[0], restoreSurvivorsAdvice))
 	}

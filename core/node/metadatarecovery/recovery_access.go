@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 )
 
@@ -21,7 +21,7 @@ func (r *Recovery) keepAccess(n stopped, source, img *metadata.Image, report *Re
 	if err != nil {
 		return nil, fmt.Errorf("read the node's own users and ACLs: %w", err)
 	}
-	access := metadatarestore.Access{File: source, Present: present, Rollback: r.Rollback, Config: n.file.Static().Proposals()}
+	access := restoreplan.Access{File: source, Present: present, Rollback: r.Rollback, Config: n.file.Static().Proposals()}
 	if img, err = access.Recovered(img); err != nil {
 		return nil, fmt.Errorf("merge the archive's users and ACLs with the node's own: %w", err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
 )
@@ -25,8 +25,8 @@ type RecoveryReport struct {
 
 	// Compared reports that the archive was compared with the node's own metadata. LeftOut then lists the users, ACLs and
 	// settings for access that do not become what they are in the archive.
-	Compared bool                     `json:"compared"`
-	LeftOut  []metadatarestore.Change `json:"access_left_out"`
+	Compared bool                 `json:"compared"`
+	LeftOut  []restoreplan.Change `json:"access_left_out"`
 	// Undecided holds the first and last of the entries that are kept although they
 	// are not known to be committed; 0 if there are none.
 	Undecided [2]uint64 `json:"undecided_entries"`
@@ -60,7 +60,7 @@ type SurvivorReport struct {
 func newRecoveryReport(cfg configs.Config, found, observers []survivor, best survivor) RecoveryReport {
 	r := RecoveryReport{
 		Cluster: cfg.Cluster.ID, Node: cfg.Node.ID, Backend: cfg.Consensus.Backend, From: best.node, Has: snapshotfile.Inventory(best.image),
-		LeftOut: []metadatarestore.Change{},
+		LeftOut: []restoreplan.Change{},
 		Lost:    []int32{}, Absent: []string{}, OutOfSync: []string{}, OnBackend: []string{}, UnknownOnObservers: []string{},
 	}
 	var alive []int32

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
@@ -89,7 +89,7 @@ func (r *restoration) explain(err error) error {
 	if pending, markerErr := r.dir.Pending(); !r.DryRun && (pending != nil || markerErr != nil) {
 		return fmt.Errorf("%w; the restore is not finished, and this node does not start until it is: run this again on every node", err)
 	}
-	if absent, ok := errors.AsType[*metadatarestore.AbsentError](err); ok {
+	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok {
 		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
 			err, humanize.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
@@ -101,8 +101,8 @@ func (r *restoration) explain(err error) error {
 
 // everyNodeFinds reports whether all nodes arrive at an error by themselves, so that none has to be told.
 func everyNodeFinds(err error) bool {
-	return errors.Is(err, metadatarestore.ErrDisagree) || errors.Is(err, metadatarestore.ErrNeedsFile) || errors.Is(err, metadatarestore.ErrTwoHistories) ||
-		errors.Is(err, metadatarestore.ErrWouldDelete)
+	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile) || errors.Is(err, restoreplan.ErrTwoHistories) ||
+		errors.Is(err, restoreplan.ErrWouldDelete)
 }
 
 // unknownNodesWait is how long a restore waits for nodes that neither the file nor the config names, if
@@ -142,7 +142,7 @@ func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
 	if err == nil {
 		return report, nil
 	}
-	if absent, ok := errors.AsType[*metadatarestore.AbsentError](err); ok && r.DryRun && r.hasPeers() {
+	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok && r.DryRun && r.hasPeers() {
 		return r.alone(absent)
 	}
 	if !everyNodeFinds(err) {
@@ -163,7 +163,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 		r.present = present{backend: r.file.Consensus.Backend}
 		return nil
 	}
-	r.grown = r.cfg.Joinable() && len(metadatarestore.NodesOf(r.saved, r.ownCopy())) > 1
+	r.grown = r.cfg.Joinable() && len(restoreplan.NodesOf(r.saved, r.ownCopy())) > 1
 	r.present, err = r.readPresent(ctx)
 	return err
 }
@@ -185,7 +185,7 @@ func (r *restoration) backendLog() *slog.Logger {
 
 // hasPeers reports whether other nodes may take part. Others may have joined a node whose file lists only itself.
 func (r *restoration) hasPeers() bool {
-	return !r.cfg.Single() || r.cfg.Joinable() && (r.present.image == nil || len(metadatarestore.NodesOf(r.saved, r.present.image)) > 1)
+	return !r.cfg.Single() || r.cfg.Joinable() && (r.present.image == nil || len(restoreplan.NodesOf(r.saved, r.present.image)) > 1)
 }
 
 // address returns that of the cluster listener, which a single node does not have.
@@ -201,12 +201,12 @@ func (r *restoration) options() string {
 	return fmt.Sprintf("%x %q %v %v %t %q %t", r.sum, r.Keep, r.Without, r.History, r.AcceptExpiry, r.Rollback.Users, r.Rollback.All)
 }
 
-func (r *restoration) meet() (*metadatarestore.Meeting, error) {
-	c := metadatarestore.MeetingConfig{
-		Self: metadatarestore.Hello{
+func (r *restoration) meet() (*restoreplan.Meeting, error) {
+	c := restoreplan.MeetingConfig{
+		Self: restoreplan.Hello{
 			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
 			Options:     r.options(),
-			Incarnation: r.incarnation, Log: r.present.position, Nodes: metadatarestore.NodesOf(r.saved, r.present.image),
+			Incarnation: r.incarnation, Log: r.present.position, Nodes: restoreplan.NodesOf(r.saved, r.present.image),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
 	}
@@ -217,11 +217,11 @@ func (r *restoration) meet() (*metadatarestore.Meeting, error) {
 		}
 		c.Bind, c.Peers = r.cfg.Cluster.Bind, r.cfg.Cluster.Peers
 	}
-	return metadatarestore.NewMeeting(c)
+	return restoreplan.NewMeeting(c)
 }
 
 // together restores, or makes a dry run, with the other nodes.
-func (r *restoration) together(ctx context.Context, meeting *metadatarestore.Meeting) (*RestoreReport, error) {
+func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting) (*RestoreReport, error) {
 	nodes, err := meeting.Gather(ctx)
 	if err != nil {
 		return nil, err
@@ -243,7 +243,7 @@ func (r *restoration) together(ctx context.Context, meeting *metadatarestore.Mee
 	if err != nil {
 		return nil, err
 	}
-	plan, err := metadatarestore.NewPlan(metadatarestore.Input{File: r.saved, Surveys: surveys, Keep: r.Keep, Rollback: r.Rollback, History: r.History})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep, Rollback: r.Rollback, History: r.History})
 	if err != nil {
 		return nil, err
 	}
@@ -258,20 +258,20 @@ func (r *restoration) together(ctx context.Context, meeting *metadatarestore.Mee
 }
 
 // compare looks at all disks before any backend's log is replayed, because that log may have another history than they do.
-func (r *restoration) compare(ctx context.Context, meeting *metadatarestore.Meeting) (*metadatarestore.Comparison, error) {
+func (r *restoration) compare(ctx context.Context, meeting *restoreplan.Meeting) (*restoreplan.Comparison, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
 	}
-	all, err := metadatarestore.Exchange(ctx, meeting, metadatarestore.Compared, own)
+	all, err := restoreplan.Exchange(ctx, meeting, restoreplan.Compared, own)
 	if err != nil {
 		return nil, err
 	}
-	return metadatarestore.Compare(all, r.History)
+	return restoreplan.Compare(all, r.History)
 }
 
 // alone makes a dry run with what this node knows.
-func (r *restoration) alone(absent *metadatarestore.AbsentError) (*RestoreReport, error) {
+func (r *restoration) alone(absent *restoreplan.AbsentError) (*RestoreReport, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
@@ -280,7 +280,7 @@ func (r *restoration) alone(absent *metadatarestore.AbsentError) (*RestoreReport
 		return nil, fmt.Errorf("node %d has no metadata of its own: %w", own.Node, absent)
 	}
 	if r.File == "" {
-		compared, err := metadatarestore.Compare([]metadatarestore.Survey{own}, nil)
+		compared, err := restoreplan.Compare([]restoreplan.Survey{own}, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -288,7 +288,7 @@ func (r *restoration) alone(absent *metadatarestore.AbsentError) (*RestoreReport
 			return nil, err
 		}
 	}
-	plan, err := metadatarestore.NewPlan(metadatarestore.Input{File: r.saved, Surveys: []metadatarestore.Survey{own}, Keep: r.Keep, Rollback: r.Rollback, Partial: true})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: []restoreplan.Survey{own}, Keep: r.Keep, Rollback: r.Rollback, Partial: true})
 	if err != nil {
 		return nil, err
 	}
@@ -298,7 +298,7 @@ func (r *restoration) alone(absent *metadatarestore.AbsentError) (*RestoreReport
 }
 
 // resume settles an interrupted restore, now that the state of every node is known.
-func (r *restoration) resume(ctx context.Context, nodes []metadatarestore.Hello) error {
+func (r *restoration) resume(ctx context.Context, nodes []restoreplan.Hello) error {
 	if err := r.resolvePending(nodes); err != nil {
 		return err
 	}
@@ -310,12 +310,12 @@ func (r *restoration) resume(ctx context.Context, nodes []metadatarestore.Hello)
 
 // resolvePending finishes an interrupted restore if any node has committed it. If nodes is not nil, it
 // holds every node, and a restore that none has committed is abandoned.
-func (r *restoration) resolvePending(nodes []metadatarestore.Hello) error {
+func (r *restoration) resolvePending(nodes []restoreplan.Hello) error {
 	s, err := r.dir.Pending()
 	switch {
 	case err != nil || s == nil || r.DryRun:
 		return err
-	case s.Committed || slices.ContainsFunc(nodes, func(h metadatarestore.Hello) bool { return h.Incarnation == s.Incarnation }):
+	case s.Committed || slices.ContainsFunc(nodes, func(h restoreplan.Hello) bool { return h.Incarnation == s.Incarnation }):
 		r.Log.Warn("finishing an interrupted restore first", "incarnation", s.Incarnation, "former_log", s.Kept)
 		return r.dir.Commit(*s)
 	case nodes != nil:
@@ -330,7 +330,7 @@ const minPluginPatience = 30 * time.Second
 
 // surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
 // the backends' logs for topics.
-func (r *restoration) surveyAll(ctx context.Context, meeting *metadatarestore.Meeting, compared *metadatarestore.Comparison) ([]metadatarestore.Survey, error) {
+func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting, compared *restoreplan.Comparison) ([]restoreplan.Survey, error) {
 	if !r.DryRun {
 		logs := r.topicLogs(r.dir.Path, r.images()...)
 		filter, err := compared.ReplayFilter(r.cfg.Node.ID)
@@ -339,7 +339,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *metadatarestore.Me
 		}
 		logs.Filter = filter
 		logs.Patience = minPluginPatience + r.Timeout/4
-		moved, err := nodeidentity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
+		moved, err := diskadmission.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
 			return nil, err
 		}
@@ -358,7 +358,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *metadatarestore.Me
 	if err != nil {
 		return nil, err
 	}
-	return metadatarestore.Exchange(ctx, meeting, metadatarestore.Surveyed, own)
+	return restoreplan.Exchange(ctx, meeting, restoreplan.Surveyed, own)
 }
 
 // images returns the metadata that this node knows, the most recent last.
@@ -370,7 +370,7 @@ func (r *restoration) images() []*metadata.Image {
 }
 
 // survey describes this node's disk.
-func (r *restoration) survey() (metadatarestore.Survey, error) {
+func (r *restoration) survey() (restoreplan.Survey, error) {
 	s, err := r.surveyMetadata()
 	if err != nil {
 		return s, err
@@ -383,9 +383,9 @@ func (r *restoration) survey() (metadatarestore.Survey, error) {
 }
 
 // surveyMetadata is like survey, but leaves out the partitions.
-func (r *restoration) surveyMetadata() (metadatarestore.Survey, error) {
+func (r *restoration) surveyMetadata() (restoreplan.Survey, error) {
 	p := r.present
-	s := metadatarestore.Survey{
+	s := restoreplan.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise, Clock: time.Now(),
 		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted, Clean: partitiondirs.StoppedCleanly(disk.OS{}, r.dir.Path),
 		Incarnation: r.incarnation, Applied: p.applied.Index, AppliedTerm: p.applied.Term,

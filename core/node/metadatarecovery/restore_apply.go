@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/node/atomicfile"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
@@ -25,7 +25,7 @@ import (
 )
 
 // apply builds the new log and switches to it. It completes the report.
-func (r *restoration) apply(ctx context.Context, meeting *metadatarestore.Meeting, plan *metadatarestore.Plan, report *RestoreReport) error {
+func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, plan *restoreplan.Plan, report *RestoreReport) error {
 	// Nodes with different plans get different incarnations, and so never form a cluster.
 	sum := sha256.Sum256(append([]byte(meeting.ID()), plan.Snapshot...))
 	s := datadir.Switch{Incarnation: hex.EncodeToString(sum[:6]), Replica: r.replicaIn(plan), Kept: r.dir.KeptName(), Moves: r.moves(&report.Report)}
@@ -64,7 +64,7 @@ func (r *restoration) apply(ctx context.Context, meeting *metadatarestore.Meetin
 	if err := r.dir.Prepare(s); err != nil {
 		return err
 	}
-	if _, err := metadatarestore.Exchange(ctx, meeting, metadatarestore.Prepared, struct{}{}); err != nil {
+	if _, err := restoreplan.Exchange(ctx, meeting, restoreplan.Prepared, struct{}{}); err != nil {
 		return err
 	}
 	report.Incarnation = s.Incarnation
@@ -80,7 +80,7 @@ func saveExport(ctx context.Context, path string, img *metadata.Image) error {
 }
 
 // stageCopy prepares a member's copy of the restored metadata.
-func (r *restoration) stageCopy(plan *metadatarestore.Plan, s datadir.Switch) error {
+func (r *restoration) stageCopy(plan *restoreplan.Plan, s datadir.Switch) error {
 	if s.Replica.Observes() {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (r *restoration) stageCopy(plan *metadatarestore.Plan, s datadir.Switch) er
 }
 
 // replicaIn returns this node's replica of the new log, or its identity as an observer.
-func (r *restoration) replicaIn(plan *metadatarestore.Plan) datadir.Replica {
+func (r *restoration) replicaIn(plan *restoreplan.Plan) datadir.Replica {
 	own := r.replica
 	if own.ID == 0 {
 		own.Origin = datadir.Bootstrapped
@@ -108,7 +108,7 @@ func (r *restoration) replicaIn(plan *metadatarestore.Plan) datadir.Replica {
 }
 
 // moves returns the renames that the report calls for, and enters the new names in it.
-func (r *restoration) moves(report *metadatarestore.Report) (moves []datadir.Move) {
+func (r *restoration) moves(report *restoreplan.Report) (moves []datadir.Move) {
 	vacated := map[string]bool{}
 	for i := range report.SetAside {
 		d := &report.SetAside[i]
@@ -125,12 +125,12 @@ func (r *restoration) moves(report *metadatarestore.Report) (moves []datadir.Mov
 }
 
 // build creates the new log. The backend runs until every node has all of it.
-func (r *restoration) build(ctx context.Context, meeting *metadatarestore.Meeting, plan *metadatarestore.Plan, s datadir.Switch) error {
+func (r *restoration) build(ctx context.Context, meeting *restoreplan.Meeting, plan *restoreplan.Plan, s datadir.Switch) error {
 	if s.Replica.Observes() {
 		if err := r.dir.MakeLogsDir(); err != nil {
 			return err
 		}
-		_, err := metadatarestore.Exchange(ctx, meeting, metadatarestore.Built, struct{}{})
+		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	}
 	spec, err := r.newSpec(ctx, plan, s)
@@ -152,7 +152,7 @@ func (r *restoration) build(ctx context.Context, meeting *metadatarestore.Meetin
 			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
 		}
 		imported = true
-		_, err := metadatarestore.Exchange(ctx, meeting, metadatarestore.Built, struct{}{})
+		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	})
 	if err != nil && !imported && ctx.Err() == nil {
@@ -162,7 +162,7 @@ func (r *restoration) build(ctx context.Context, meeting *metadatarestore.Meetin
 }
 
 // newSpec describes how to launch the backend of the new log.
-func (r *restoration) newSpec(ctx context.Context, plan *metadatarestore.Plan, s datadir.Switch) (host.Spec, error) {
+func (r *restoration) newSpec(ctx context.Context, plan *restoreplan.Plan, s datadir.Switch) (host.Spec, error) {
 	if plan.Configured {
 		return backend.ConfiguredSpec(ctx, r.file)
 	}

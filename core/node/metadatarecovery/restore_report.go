@@ -3,7 +3,7 @@ package metadatarecovery
 import (
 	"errors"
 
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/replica"
 )
@@ -25,7 +25,7 @@ type RestoreReport struct {
 	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
 	// Replaced lists the records that this node has set aside while it replayed those logs.
 	Replaced []replica.Replaced `json:"records_set_aside,omitempty"`
-	metadatarestore.Report
+	restoreplan.Report
 
 	Incarnation    string `json:"incarnation,omitempty"`
 	FormerLog      string `json:"former_log,omitempty"`
@@ -37,7 +37,7 @@ type RestoreReport struct {
 	Pinned bool `json:"-"`
 }
 
-func (r *restoration) newReport(plan *metadatarestore.Plan) *RestoreReport {
+func (r *restoration) newReport(plan *restoreplan.Plan) *RestoreReport {
 	report := &RestoreReport{
 		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: snapshotfile.Inventory(plan.Image),
 		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, Replaced: r.replaced, Pinned: r.cfg.Consensus.Incarnation != "",

@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
 // surveyRetention adds to a survey what shows whether the file's settings would delete records.
-func (r *restoration) surveyRetention(s *metadatarestore.Survey) error {
+func (r *restoration) surveyRetention(s *restoreplan.Survey) error {
 	if r.File == "" {
 		return nil
 	}
-	s.Defaults, s.Oldest = metadatarestore.RetentionDefaults(r.file.Static()), map[string]int64{}
+	s.Defaults, s.Oldest = restoreplan.RetentionDefaults(r.file.Static()), map[string]int64{}
 	for _, c := range s.Copies {
 		oldest, err := log.ReadOldestTime(disk.OS{}, filepath.Join(r.dir.Path, c.Dir), c.Start)
 		if err != nil && c.Own && !r.AcceptExpiry {
@@ -32,5 +32,5 @@ func (f *Restore) checkExpiry(report *RestoreReport) error {
 	if f.AcceptExpiry {
 		return nil
 	}
-	return metadatarestore.Refusal(report.Expiries)
+	return restoreplan.Refusal(report.Expiries)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 )
 
 // An interrupted restore ends the same way on every node: committed if any node has committed it.
@@ -13,15 +13,15 @@ func TestResolvePendingRestore(t *testing.T) {
 	tests := []struct {
 		name              string
 		committed, dryRun bool
-		nodes             []metadatarestore.Hello
+		nodes             []restoreplan.Hello
 		incarnation       string
 		pending           bool
 	}{
 		{name: "the other nodes are not known yet", pending: true},
 		{name: "this node has committed", committed: true, incarnation: "next"},
-		{name: "another node has committed", nodes: []metadatarestore.Hello{{}, {Incarnation: "next"}}, incarnation: "next"},
-		{name: "no node has committed", nodes: []metadatarestore.Hello{{}, {Incarnation: "earlier"}}},
-		{name: "a dry run", committed: true, dryRun: true, nodes: []metadatarestore.Hello{{Incarnation: "next"}}, pending: true},
+		{name: "another node has committed", nodes: []restoreplan.Hello{{}, {Incarnation: "next"}}, incarnation: "next"},
+		{name: "no node has committed", nodes: []restoreplan.Hello{{}, {Incarnation: "earlier"}}},
+		{name: "a dry run", committed: true, dryRun: true, nodes: []restoreplan.Hello{{Incarnation: "next"}}, pending: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -4,7 +4,7 @@
 // The backend and the generation of a node's log come from its data directory, while a restore takes
 // its target from the config file. A new log is always generation 0.
 //
-// No operation deletes the former log. Package metadatarestore decides what a restore changes, and core/node/datadir switches
+// No operation deletes the former log. Package restoreplan decides what a restore changes, and core/node/datadir switches
 // between logs safely. The package prints nothing: it returns reports and errors.
 package metadatarecovery
 
@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 )
@@ -70,7 +70,7 @@ func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f 
 
 // explainLaunch classifies the error of a backend that was launched to check its log.
 func explainLaunch(err error) error {
-	if errors.Is(err, nodeidentity.ErrRefused) {
+	if errors.Is(err, diskadmission.ErrRefused) {
 		return refused(err)
 	}
 	return backend.Explain(err)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/watched"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/sleep"
@@ -118,7 +118,7 @@ func (k *Keeper) encodeAndWrite(img *metadata.Image) (encoding time.Duration, _ 
 
 // position places an image in the history of one incarnation.
 type position struct {
-	lineage     checksum.Lineage
+	lineage     logchecksum.Lineage
 	brokerEpoch int64
 	index       uint64 // continues across switches
 }

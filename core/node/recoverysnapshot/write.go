@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -32,5 +32,5 @@ func write(dataDir string, content []byte) error {
 	if free < int64(len(content))+headroom {
 		return fmt.Errorf("only %s are free in %s", humanize.Bytes(free), dataDir)
 	}
-	return sdkdir.WriteFile(datadir.MetadataCopyOf(dataDir), content)
+	return durablefs.WriteFile(datadir.MetadataCopyOf(dataDir), content)
 }

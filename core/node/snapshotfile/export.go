@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/atomicfile"
-	"github.com/quorate/quorate/core/ops/admin/metadataarchive"
+	"github.com/quorate/quorate/core/ops/archiveformat"
 )
 
 // WriteExport writes an image as an export.
@@ -44,7 +44,7 @@ func DecodeExport(file string, content []byte, cluster string) (*metadata.Image,
 func decodeExport(file string, in *bufio.Reader, cluster string) (*metadata.Image, []byte, error) {
 	snapshot, archived := io.Reader(in), isArchive(in)
 	if archived { // written by snapshot save
-		r, err := metadataarchive.NewReader(in)
+		r, err := archiveformat.NewReader(in)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/core/ops/timeseries"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 func groupsPage(t *testing.T, groups map[string]timeseries.GroupLag, extents []timeseries.Extent) (page string, samples []string) {
@@ -31,13 +31,13 @@ func groupsPage(t *testing.T, groups map[string]timeseries.GroupLag, extents []t
 }
 
 // reading returns a group of two members that reads the topic t.
-func reading(total lag.Lag, committed ...timeseries.PartitionLag) timeseries.GroupLag {
+func reading(total grouplag.Lag, committed ...timeseries.PartitionLag) timeseries.GroupLag {
 	return timeseries.GroupLag{Members: 2, Topics: []timeseries.TopicLag{{Topic: "t", Lag: total, Committed: committed}}}
 }
 
 func TestGroupsFollowKafkaExporter(t *testing.T) {
-	g := reading(lag.Lag{Records: 9, Age: time.Minute, Counted: 2, Unknown: 1},
-		timeseries.PartitionLag{Partition: 1, Committed: 1<<53 + 1, End: 1<<53 + 4}, timeseries.PartitionLag{Partition: 2, Committed: 7, End: lag.None})
+	g := reading(grouplag.Lag{Records: 9, Age: time.Minute, Counted: 2, Unknown: 1},
+		timeseries.PartitionLag{Partition: 1, Committed: 1<<53 + 1, End: 1<<53 + 4}, timeseries.PartitionLag{Partition: 2, Committed: 7, End: grouplag.None})
 	_, got := groupsPage(t, map[string]timeseries.GroupLag{"g": g}, []timeseries.Extent{{Known: true}, {Known: true}, {}})
 	want := []string{
 		`kafka_consumergroup_members{consumergroup="g"} 2`,
@@ -59,7 +59,7 @@ func TestGroupsFollowKafkaExporter(t *testing.T) {
 }
 
 func TestUnknownLagIsNotZero(t *testing.T) {
-	leaderless := reading(lag.Lag{Unknown: 1}, timeseries.PartitionLag{End: lag.None})
+	leaderless := reading(grouplag.Lag{Unknown: 1}, timeseries.PartitionLag{End: grouplag.None})
 	_, samples := groupsPage(t, map[string]timeseries.GroupLag{"g": leaderless}, []timeseries.Extent{{}})
 	if all := strings.Join(samples, "\n"); strings.Count(all, "_lag") != strings.Count(all, "_lag_unknown") {
 		t.Errorf("got\n%s", all)
@@ -91,7 +91,7 @@ func TestAnyGroupIDIsAValidLabel(t *testing.T) {
 }
 
 func TestGroupPartitionsAreLimited(t *testing.T) {
-	one := reading(lag.Lag{Records: 5, Counted: 1}, timeseries.PartitionLag{End: 5})
+	one := reading(grouplag.Lag{Records: 5, Counted: 1}, timeseries.PartitionLag{End: 5})
 	page, samples := groupsPage(t, map[string]timeseries.GroupLag{"g": one}, make([]timeseries.Extent, maxGroupPartitions+1))
 	if len(samples) != 7 || !strings.Contains(page, "omitted_group_partitions 500001\n") || !strings.Contains(page, `lag_sum{consumergroup="g",topic="t"} 5`) {
 		t.Errorf("got %d samples: %.2000s", len(samples), page)

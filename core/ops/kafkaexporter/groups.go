@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/ops/timeseries"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // maxGroupPartitions bounds the pairs of a group and a partition that get series of their own. One commit to a topic
@@ -17,18 +17,18 @@ const maxGroupPartitions = 500_000
 type consumption struct {
 	labels    string
 	share     bool
-	total     lag.Lag
+	total     grouplag.Lag
 	committed []timeseries.PartitionLag
 	extents   []timeseries.Extent
 	detailed  bool // it has series for each partition
 }
 
 // kafkaLag follows kafka_exporter, which ignores the start of the log. It has no rule for share groups.
-func (c consumption) kafkaLag(p *timeseries.PartitionLag) lag.Lag {
+func (c consumption) kafkaLag(p *timeseries.PartitionLag) grouplag.Lag {
 	if c.share {
 		return p.Lag
 	}
-	return lag.Position{Offset: p.Committed}.In(lag.Log{End: p.End})
+	return grouplag.Position{Offset: p.Committed}.In(grouplag.Log{End: p.End})
 }
 
 // partitions yields every partition of the topic with its commit, or nil.
@@ -114,7 +114,7 @@ func writeSums(t *text, all []consumption) {
 	}
 	t.gauge("kafka_consumergroup_lag_sum", "Sum of a group's lag in the partitions of a topic that have a committed offset.")
 	for _, c := range all {
-		var sum lag.Lag
+		var sum grouplag.Lag
 		for i := range c.committed {
 			sum = sum.Plus(c.kafkaLag(&c.committed[i]))
 		}

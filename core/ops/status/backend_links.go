@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
@@ -202,7 +202,7 @@ func (b *Backends) probe(ctx context.Context, l *diagnosis.Link) {
 	defer cancel()
 	dial := b.Dial
 	if dial == nil {
-		dial = dialer.Dial
+		dial = dnsfallback.Dial
 	}
 	switch conn, err := dial(ctx, l.Address); {
 	case err == nil:

@@ -7,10 +7,10 @@ import (
 	"github.com/quorate/quorate/core/cluster/commithealth"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
-// Log tells operators about the backends of the metadata log, its observers, and a switch. It implements admin.Chain.
+// Log tells operators about the backends of the metadata log, its observers, and a switch. It implements httpserver.Chain.
 type Log struct {
 	Client     consensus.Client
 	Chain      *backendswitch.Log // nil if the backend cannot be switched
@@ -19,10 +19,10 @@ type Log struct {
 	Commits    *Commits
 }
 
-// Logs implements admin.Chain.
+// Logs implements httpserver.Chain.
 func (v Log) Logs() commithealth.Logs { return v.Commits.Logs() }
 
-// Observer implements admin.Chain.
+// Observer implements httpserver.Chain.
 func (v Log) Observer() bool {
 	if v.Chain == nil {
 		return false
@@ -31,16 +31,16 @@ func (v Log) Observer() bool {
 	return !member
 }
 
-// Running implements admin.Chain.
+// Running implements httpserver.Chain.
 func (v Log) Running() []backendswitch.Running {
 	if v.Chain == nil {
 		only := backendswitch.Generation{Backend: v.Client.Describe().Backend}
-		return []backendswitch.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
+		return []backendswitch.Running{{Generation: only, Role: httpserver.CurrentBackend, Client: v.Client}}
 	}
 	return v.Chain.Running()
 }
 
-// Overview implements admin.Chain.
+// Overview implements httpserver.Chain.
 func (v Log) Overview(members []consensus.Member) switchstatus.Overview {
 	img := v.Image()
 	o := switchstatus.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}

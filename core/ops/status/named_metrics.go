@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/kafkaexporter"
 	"github.com/quorate/quorate/core/ops/timeseries"
@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
-// NamedMetrics shows each scraper the topics and groups that it may describe. It implements admin.NamedMetrics.
+// NamedMetrics shows each scraper the topics and groups that it may describe. It implements httpserver.NamedMetrics.
 type NamedMetrics struct {
 	MaxTopics    int  // how many topics have series
 	ShowAllNames bool // whatever the scraper's ACLs
@@ -32,26 +32,26 @@ type NamedMetrics struct {
 	BlockedLetters func() []adminrpc.BlockedLetters
 }
 
-func (m NamedMetrics) filter(who admin.Scraper) kafkaexporter.Filter {
+func (m NamedMetrics) filter(who httpserver.Scraper) kafkaexporter.Filter {
 	id := impersonation.Identity{Principal: who.Principal, Host: who.Host}
 	return func(r acl.Resource) bool { return !who.Foreign && (m.ShowAllNames || m.MayDescribe(id, r)) }
 }
 
 // seesNames reports whether the filter can pass any topic or group.
-func (m NamedMetrics) seesNames(who admin.Scraper) bool {
+func (m NamedMetrics) seesNames(who httpserver.Scraper) bool {
 	some := func(of acl.ResourceType) bool {
 		return m.Policy().AllowsSome(m.Image().ACLs(), acl.Client{Principal: who.Principal, Host: who.Host}, acl.Describe, of)
 	}
 	return !who.Foreign && (m.ShowAllNames || who.Principal != "" && (some(acl.Topic) || some(acl.Group)))
 }
 
-// Topics implements admin.NamedMetrics.
-func (m NamedMetrics) Topics(who admin.Scraper) prometheus.Collector {
+// Topics implements httpserver.NamedMetrics.
+func (m NamedMetrics) Topics(who httpserver.Scraper) prometheus.Collector {
 	return kafkaexporter.Topics{Image: m.Image(), Replicas: m.Replicas, Shows: m.filter(who), Limit: m.MaxTopics, BlockedLetters: m.BlockedLetters()}
 }
 
-// Cluster implements admin.NamedMetrics.
-func (m NamedMetrics) Cluster(ctx context.Context, who admin.Scraper) (func(io.Writer) error, error) {
+// Cluster implements httpserver.NamedMetrics.
+func (m NamedMetrics) Cluster(ctx context.Context, who httpserver.Scraper) (func(io.Writer) error, error) {
 	if !m.CaughtUp() {
 		return nil, errors.New("this node has not caught up with the cluster yet; see /readyz")
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/timeseries"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -35,8 +35,8 @@ func (n *Node) ServePage(dialer *impersonation.Dialer, rates *timeseries.History
 		ctx, cancel := context.WithTimeout(ctx, pluginWait)
 		defer cancel()
 		own := page.Node{
-			Log:     admin.ReadConsensus(ctx, n.Broker, n.Log.Client, func() uint64 { return n.Log.Image().Index }, n.Log),
-			Topics:  admin.ReadReplication(n.Topics),
+			Log:     httpserver.ReadConsensus(ctx, n.Broker, n.Log.Client, func() uint64 { return n.Log.Image().Index }, n.Log),
+			Topics:  httpserver.ReadReplication(n.Topics),
 			Events:  n.events.All(),
 			Commits: n.Commits(),
 		}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 const (
@@ -28,9 +28,9 @@ const (
 // backendPrefixes gives the backends of a node metric names of their own, by their use. A label would change the
 // series that dashboards and alerts know, and two backends may give one name different labels.
 var backendPrefixes = map[string]string{
-	admin.CurrentBackend: "quorate_consensus_",
-	"next":               "quorate_next_consensus_",
-	"previous":           "quorate_previous_consensus_",
+	httpserver.CurrentBackend: "quorate_consensus_",
+	"next":                    "quorate_next_consensus_",
+	"previous":                "quorate_previous_consensus_",
 }
 
 // consensusMetrics exports the process metrics and the own metrics of each running backend, with the backend as a label.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -79,12 +79,12 @@ func TestReplicationReport(t *testing.T) {
 			t.Errorf("partition %d: got %+v, want the reason %q", partition, s, why)
 		}
 	}
-	want := replicationstatus.Report{
-		Topics: map[string]replicationstatus.Topic{"orders": orders},
-		Loglets: []replicationstatus.Loglet{{ID: 2, Backend: "raft", Leader: 1, Members: []replicationstatus.Member{
+	want := logletstatus.Report{
+		Topics: map[string]logletstatus.Topic{"orders": orders},
+		Loglets: []logletstatus.Loglet{{ID: 2, Backend: "raft", Leader: 1, Members: []logletstatus.Member{
 			{Broker: 1, InSync: true}, {Broker: 2, InSync: true}, {Broker: 3, LagBytes: 700, LagMillis: 4000, SilentMillis: 1000},
 		}}},
-		Troubles: []replicationstatus.Trouble{{Broker: 4, Backend: "raft", Why: "port in use"}},
+		Troubles: []logletstatus.Trouble{{Broker: 4, Backend: "raft", Why: "port in use"}},
 	}
 	if diff := cmp.Diff(want, got.Report); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

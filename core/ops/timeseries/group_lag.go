@@ -6,24 +6,24 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // PartitionLag is a group's lag in one partition.
 type PartitionLag struct {
 	Topic     string
 	Partition int32
-	Committed int64 // for a share group, the start offset; or lag.None
+	Committed int64 // for a share group, the start offset; or grouplag.None
 	Next      int64 // the first offset that the group has yet to consume, if Records is above 0
-	End       int64 // the high watermark, or lag.None
-	lag.Lag
+	End       int64 // the high watermark, or grouplag.None
+	grouplag.Lag
 	isolation replica.Isolation
 }
 
 // TopicLag is a group's lag in all partitions of a topic.
 type TopicLag struct {
 	Topic string
-	lag.Lag
+	grouplag.Lag
 	Committed []PartitionLag // the partitions in which the group has an offset, in order
 	unread    []PartitionLag // from Survey.unread; nil if Committed has every partition
 }
@@ -48,7 +48,7 @@ func (t TopicLag) Partitions(yield func(*PartitionLag) bool) {
 type GroupLag struct {
 	Share   bool
 	Members int
-	lag.Lag
+	grouplag.Lag
 	Topics []TopicLag // by name
 }
 
@@ -99,13 +99,13 @@ func (s *Survey) unreadBy(r reader) []PartitionLag {
 	}
 	if s.unread[r] == nil {
 		for p, e := range s.Extents[r.topic] {
-			s.unread[r] = append(s.unread[r], r.lagIn(int32(p), lag.Position{Offset: lag.None, Share: r.share}, e))
+			s.unread[r] = append(s.unread[r], r.lagIn(int32(p), grouplag.Position{Offset: grouplag.None, Share: r.share}, e))
 		}
 	}
 	return s.unread[r]
 }
 
-func (r reader) lagIn(partition int32, at lag.Position, e Extent) PartitionLag {
+func (r reader) lagIn(partition int32, at grouplag.Position, e Extent) PartitionLag {
 	log := e.log(r.isolation)
 	return PartitionLag{r.topic, partition, at.Offset, at.Next(log), e.log(replica.ReadUncommitted).End, at.In(log), r.isolation}
 }

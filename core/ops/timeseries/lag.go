@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/ops/impersonation"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // Lags are the groups that a person may describe, each with only the topics that the person may describe.
@@ -53,8 +53,8 @@ func (s *Survey) GroupsFor(showsGroup, showsTopic func(name string) bool) map[st
 
 // LagPoint is a group's lag at one time.
 type LagPoint struct {
-	Time    time.Time
-	lag.Lag // precise to seven digits
+	Time         time.Time
+	grouplag.Lag // precise to seven digits
 }
 
 // LagHistory returns the lag since the first visit, up to a Window, the oldest first. It leaves out the times at which
@@ -66,13 +66,13 @@ func (h *History) LagHistory(who impersonation.Identity, name string) (points []
 	}
 	may := h.mayDescribe(who, acl.Topic)
 	for _, column := range h.sampler.lags.read(name) {
-		var total lag.Lag
+		var total grouplag.Lag
 		for topic, v := range column.values {
 			if may(topic) {
 				total = total.Plus(sampledLag(v))
 			}
 		}
-		if total != (lag.Lag{}) {
+		if total != (grouplag.Lag{}) {
 			points = append(points, LagPoint{column.at, total})
 		}
 	}
@@ -82,7 +82,7 @@ func (h *History) LagHistory(who impersonation.Identity, name string) (points []
 // unknownFigure takes the place of a figure in a sample.
 const unknownFigure = -1
 
-func lagSample(l lag.Lag) value {
+func lagSample(l grouplag.Lag) value {
 	switch {
 	case l.Unknown > 0:
 		return value{unknownFigure}
@@ -92,14 +92,14 @@ func lagSample(l lag.Lag) value {
 	return value{float32(l.Records), float32(l.Age.Seconds()), float32(l.Counted)}
 }
 
-func sampledLag(v value) lag.Lag {
+func sampledLag(v value) grouplag.Lag {
 	switch {
 	case v[0] == unknownFigure:
-		return lag.Lag{Unknown: 1}
+		return grouplag.Lag{Unknown: 1}
 	case v[1] == unknownFigure:
-		return lag.Lag{Records: int64(v[0]), Counted: int32(v[2]), Undated: 1}
+		return grouplag.Lag{Records: int64(v[0]), Counted: int32(v[2]), Undated: 1}
 	}
-	return lag.Lag{Records: int64(v[0]), Age: time.Duration(float64(v[1]) * float64(time.Second)), Counted: int32(v[2])}
+	return grouplag.Lag{Records: int64(v[0]), Age: time.Duration(float64(v[1]) * float64(time.Second)), Counted: int32(v[2])}
 }
 
 // TopicThroughput returns a topic's rate since the first visit, up to a Window, the oldest first.

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 const (
@@ -46,13 +46,13 @@ type topicOffsets struct {
 	Partitions []int32
 	Offsets    []int64
 	// Only a share group has Runs, the finished offsets after each of Offsets.
-	Runs [][]lag.Run `json:",omitempty"`
+	Runs [][]grouplag.Run `json:",omitempty"`
 	// Only a question for times has Isolations.
 	Isolations []replica.Isolation `json:",omitempty"`
 }
 
-func (t *topicOffsets) position(i int, share bool) lag.Position {
-	p := lag.Position{Offset: t.Offsets[i], Share: share}
+func (t *topicOffsets) position(i int, share bool) grouplag.Position {
+	p := grouplag.Position{Offset: t.Offsets[i], Share: share}
 	if i < len(t.Runs) {
 		p.Finished = t.Runs[i]
 	}

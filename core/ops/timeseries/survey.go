@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // Survey is the state of every partition and every group, without regard to ACLs. It must not be changed.
@@ -38,14 +38,14 @@ type Extent struct {
 }
 
 // log returns the offsets that a group can read.
-func (e Extent) log(isolation replica.Isolation) lag.Log {
+func (e Extent) log(isolation replica.Isolation) grouplag.Log {
 	switch {
 	case !e.Known:
-		return lag.Log{End: lag.None}
+		return grouplag.Log{End: grouplag.None}
 	case isolation == replica.ReadCommitted:
-		return lag.Log{Start: e.Start, End: e.stable}
+		return grouplag.Log{Start: e.Start, End: e.stable}
 	}
-	return lag.Log{Start: e.Start, End: e.End}
+	return grouplag.Log{Start: e.Start, End: e.End}
 }
 
 // Survey asks every node. Concurrent calls share the work and its result. It fails only if ctx ends.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 type fakeReplicas struct {
@@ -60,7 +60,7 @@ func TestAddUp(t *testing.T) {
 
 func TestShareLagLeavesOutFinishedOffsets(t *testing.T) {
 	s := &Survey{Image: metadata.Empty(), Extents: map[string][]Extent{"t": {{Known: true, End: 10}, {Known: true, End: 4}}}, Groups: map[string]GroupLag{}}
-	s.addGroup(groupOffsets{Group: []byte("g"), Share: true, Topics: []topicOffsets{{Topic: "t", Partitions: []int32{0}, Offsets: []int64{2}, Runs: [][]lag.Run{{{First: 3, Last: 5}}}}}})
+	s.addGroup(groupOffsets{Group: []byte("g"), Share: true, Topics: []topicOffsets{{Topic: "t", Partitions: []int32{0}, Offsets: []int64{2}, Runs: [][]grouplag.Run{{{First: 3, Last: 5}}}}}})
 	s.addTotals()
 	if g := s.Groups["g"]; !g.Share || g.Topics[0].Committed[0].Next != 2 || g.Records != 5 || !g.Exact() {
 		t.Errorf("got %+v, want a share group with a lag of 5 from offset 2", g)
@@ -68,7 +68,7 @@ func TestShareLagLeavesOutFinishedOffsets(t *testing.T) {
 }
 
 func TestSamplesKeepWhatIsUnknown(t *testing.T) {
-	for _, want := range []lag.Lag{{}, {Unknown: 1}, {Records: 3, Counted: 2, Undated: 1}, {Records: 3, Counted: 2, Age: time.Hour}} {
+	for _, want := range []grouplag.Lag{{}, {Unknown: 1}, {Records: 3, Counted: 2, Undated: 1}, {Records: 3, Counted: 2, Age: time.Hour}} {
 		if got := sampledLag(lagSample(want)); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -62,18 +62,18 @@ type checkpoints struct {
 	beforeTrim func(context.Context, Backend) (ok bool, err error)
 
 	mu      sync.Mutex
-	backend Backend      // nil while there is none
-	waiting []checkpoint // not saved yet, oldest first
-	synced  uint64       // this member's partitions are durable up to this index
-	stable  uint64       // and every member's up to this one
-	sum     checksum.Sum // the log's checksum at synced
+	backend Backend         // nil while there is none
+	waiting []checkpoint    // not saved yet, oldest first
+	synced  uint64          // this member's partitions are durable up to this index
+	stable  uint64          // and every member's up to this one
+	sum     logchecksum.Sum // the log's checksum at synced
 	saved   position
 }
 
 // backlog is what the backend has to keep because checkpoints are not saved.
 type backlog struct {
 	synced uint64
-	sum    checksum.Sum // at synced
+	sum    logchecksum.Sum // at synced
 	saved  position
 	since  time.Time // when the oldest unsaved checkpoint was applied; zero if there is none
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -25,8 +25,8 @@ func carriesChecksum(payload []byte) bool {
 
 // digest returns the digest of a payload that carries a checksum, less the checksum itself. It reads only the prefix of
 // each whole batch, so its cost does not depend on the size of the records.
-func digest(payload []byte) checksum.Digest {
-	d, ops := checksum.Digest(0).Add(payload[:checksumEnd-8]), payload[checksumEnd:]
+func digest(payload []byte) logchecksum.Digest {
+	d, ops := logchecksum.Digest(0).Add(payload[:checksumEnd-8]), payload[checksumEnd:]
 	for len(ops) > 0 {
 		o, rest, err := nextOp(ops)
 		if err != nil {
@@ -49,7 +49,7 @@ func digest(payload []byte) checksum.Digest {
 func (d *draft) reserveChecksum() { d.add(op{kind: opChecksum, data: make([]byte, 8)}) }
 
 // fillChecksum completes a draft that follows the entry with the given checksum, and returns the checksum after it.
-func (d *draft) fillChecksum(before checksum.Sum) checksum.Sum {
+func (d *draft) fillChecksum(before logchecksum.Sum) logchecksum.Sum {
 	payload := d.data[d.payload:]
 	if !carriesChecksum(payload) {
 		return before
@@ -63,24 +63,24 @@ func (d *draft) fillChecksum(before checksum.Sum) checksum.Sum {
 // counts, it also returns the highest slot that it names, and its operations.
 func (p position) admit(e consensus.Entry) (next position, highest uint32, ops []byte, err error) {
 	if p.sum != 0 && e.Index != p.index+1 {
-		return p, 0, nil, &checksum.Mismatch{Index: p.index + 1, Reason: fmt.Sprintf("entry %d was delivered after entry %d", e.Index, p.index)}
+		return p, 0, nil, &logchecksum.Mismatch{Index: p.index + 1, Reason: fmt.Sprintf("entry %d was delivered after entry %d", e.Index, p.index)}
 	}
 	next = p
 	next.index, next.bytes = e.Index, p.bytes+int64(len(e.Data))
 	payload, counts, err := next.gate.Admit(e)
 	switch {
 	case err != nil && p.sum != 0:
-		return p, 0, nil, &checksum.Mismatch{Index: e.Index, Reason: err.Error()}
+		return p, 0, nil, &logchecksum.Mismatch{Index: e.Index, Reason: err.Error()}
 	case err != nil || !counts:
 		return next, 0, nil, err
 	case !carriesChecksum(payload) && p.sum != 0:
-		return p, 0, nil, &checksum.Mismatch{Index: e.Index, Reason: checksum.MissingSum}
+		return p, 0, nil, &logchecksum.Mismatch{Index: e.Index, Reason: logchecksum.MissingSum}
 	case !carriesChecksum(payload):
 		highest, ops, err = parseEntry(payload)
 		return next, highest, ops, err
 	}
 	if next.sum = p.sum.Next(digest(payload)); uint64(next.sum) != binary.BigEndian.Uint64(payload[checksumEnd-8:]) {
-		return p, 0, nil, &checksum.Mismatch{Index: e.Index, Reason: checksum.WrongEntry}
+		return p, 0, nil, &logchecksum.Mismatch{Index: e.Index, Reason: logchecksum.WrongEntry}
 	}
 	highest, _, err = parseEntry(payload)
 	return next, highest, payload[checksumEnd:], err
@@ -94,7 +94,7 @@ func (m *machine) blameBatches(batches []byte, err error) error {
 	}
 	for batch, broken := range record.Split(batches) {
 		if broken == nil && !batch.CheckCRC() {
-			return &checksum.Mismatch{Index: m.index, Reason: "the records in the entry are not those that were proposed"}
+			return &logchecksum.Mismatch{Index: m.index, Reason: "the records in the entry are not those that were proposed"}
 		}
 	}
 	return err
@@ -104,10 +104,10 @@ func (m *machine) blameBatches(batches []byte, err error) error {
 // there is none yet. That is enough to expose a member from which the backend has hidden every proposal.
 func (m *machine) leaveTrail() {
 	if m.sum == 0 {
-		m.trail.Add(checksum.At(m.index, 0))
+		m.trail.Add(logchecksum.At(m.index, 0))
 		return
 	}
-	m.trail.Add(checksum.At(m.index, m.sum, m.gate.Term, m.gate.Sequence, uint64(m.terms)))
+	m.trail.Add(logchecksum.At(m.index, m.sum, m.gate.Term, m.gate.Sequence, uint64(m.terms)))
 }
 
 // beginChecksums makes a leader's entries carry checksums once the metadata log's do, and so every member can read them.
@@ -124,7 +124,7 @@ const maxCheckpointSums = 1024
 // A checkpointSum is a checkpoint's index, and the log's checksum there.
 type checkpointSum struct {
 	index uint64
-	sum   checksum.Sum
+	sum   logchecksum.Sum
 }
 
 // checkpointSums are a member's last checkpoints, oldest first.
@@ -147,8 +147,8 @@ func (sums checkpointSums) confirm(other checkpointSum) bool {
 }
 
 // Trails returns the trails of this broker's members.
-func (s *Set) Trails() map[consensus.GroupID]*checksum.Trail {
-	trails := map[consensus.GroupID]*checksum.Trail{}
+func (s *Set) Trails() map[consensus.GroupID]*logchecksum.Trail {
+	trails := map[consensus.GroupID]*logchecksum.Trail{}
 	for id, m := range s.state.Load().members {
 		trails[id] = m.machine.trail
 	}

@@ -13,13 +13,13 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol/record"
 )
 
 // proposer writes entries with checksums.
-type proposer struct{ sum checksum.Sum }
+type proposer struct{ sum logchecksum.Sum }
 
 func (p *proposer) entry(index, term, sequence uint64, ops ...op) consensus.Entry {
 	d := newDraft(term, sequence, 0)
@@ -53,7 +53,7 @@ func (s strict) Commit(batches []byte) (int64, error) {
 
 func wantMismatch(t *testing.T, err error, index uint64) {
 	t.Helper()
-	if m, ok := errors.AsType[*checksum.Mismatch](err); !ok || m.Index != index {
+	if m, ok := errors.AsType[*logchecksum.Mismatch](err); !ok || m.Index != index {
 		t.Fatalf("got %v, want a mismatch at %d", err, index)
 	}
 }
@@ -86,7 +86,7 @@ func TestMissedEntryShowsBeforeTheNextTerm(t *testing.T) {
 	log[2] = noop(3, 1)
 	deceived, _ := machineWith(t, 1)
 	mustApply(t, deceived, log[:4]...)
-	equal(t, "comparison", honest.trail.Compare(deceived.trail.Points()), checksum.Comparison{Differs: 3, Agreed: 2})
+	equal(t, "comparison", honest.trail.Compare(deceived.trail.Points()), logchecksum.Comparison{Differs: 3, Agreed: 2})
 	wantMismatch(t, deceived.apply(log[4]), 5)
 	wantMismatch(t, Salvage(leftovers{entries: log}, func(uint32, []byte) error { return nil }), 5)
 	wantMismatch(t, honest.apply(entry(6, 2, 2, appendOf(1, "without a checksum"))), 6)
@@ -98,7 +98,7 @@ func TestMemberThatMissedEveryProposalDiffers(t *testing.T) {
 	mustApply(t, honest, noop(1, 1), new(proposer).entry(2, 1, 1, appendOf(1, "a")))
 	deceived, _ := machineWith(t, 1)
 	mustApply(t, deceived, noop(1, 1), noop(2, 1))
-	equal(t, "comparison", honest.trail.Compare(deceived.trail.Points()), checksum.Comparison{Differs: 2, Agreed: 1})
+	equal(t, "comparison", honest.trail.Compare(deceived.trail.Points()), logchecksum.Comparison{Differs: 2, Agreed: 1})
 }
 
 func TestCheckedFormats(t *testing.T) {
@@ -126,7 +126,7 @@ func TestCheckedFormats(t *testing.T) {
 // Only a checkpoint that the leader has had too lets the backend trim its log, or holds a seal.
 func TestSyncedNeedsTheLeadersChecksum(t *testing.T) {
 	r := newLed(1, 2, 3)
-	report := func(id int32, index uint64, sum checksum.Sum) {
+	report := func(id int32, index uint64, sum logchecksum.Sum) {
 		r.hear(Progress{Broker: id, Replica: uint64(id), Applied: index, Synced: index, Checksum: sum}, r.now)
 	}
 	want := func(stable uint64, holders ...int32) {
@@ -153,7 +153,7 @@ func TestSyncedNeedsTheLeadersChecksum(t *testing.T) {
 // withLineage runs a test on a broker whose metadata log has checksums.
 func withLineage(t *testing.T, leader int32, test func(*broker)) {
 	onBroker(t, func(b *broker) {
-		b.img.Lineage, b.cfg.Findings = 1, checksum.NewRegistry(checksum.Findings{})
+		b.img.Lineage, b.cfg.Findings = 1, logchecksum.NewRegistry(logchecksum.Findings{})
 		b.startUnder(leader)
 		test(b)
 	})
@@ -211,7 +211,7 @@ func TestMemberThatStopsEarlySearchesItsLog(t *testing.T) {
 		b.cluster.AppendRaw(p.entry(0, 10, 1, appendOf(1, "acknowledged")))
 		p.sum++
 		b.cluster.AppendRaw(p.entry(0, 10, 2, appendOf(1, "wrong")))
-		b.cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: theLoglet})
+		b.cfg.Findings.Add(logchecksum.Stop{Lineage: 1, Group: theLoglet})
 		b.start()
 		b.pass(4 * interval)
 		s := b.state()
@@ -224,7 +224,7 @@ func TestMemberThatStopsEarlySearchesItsLog(t *testing.T) {
 
 func TestLeaderObeysAnotherMembersStop(t *testing.T) {
 	withLineage(t, 1, func(b *broker) {
-		b.cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: theLoglet, Backend: "raft", Index: 1})
+		b.cfg.Findings.Add(logchecksum.Stop{Lineage: 1, Group: theLoglet, Backend: "raft", Index: 1})
 		b.took("slot 1")
 		b.pass(interval)
 		b.want("slot 1", "sync 0")

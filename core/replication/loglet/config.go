@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -21,7 +21,7 @@ type Config struct {
 	// ReplicaID identifies this broker's disk. A broker that has lost its disk is not a member of its old loglets.
 	ReplicaID uint64
 	// Findings says which loglets are stopped, and receives the mismatches that members find. Tests may leave it nil.
-	Findings *checksum.Registry
+	Findings *logchecksum.Registry
 	// LeftBehind, if set, reports whether a broker is still registered at an address from before this node moved.
 	LeftBehind func(img *metadata.Image, broker int32) bool
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checkquorum"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
 )
@@ -215,7 +215,7 @@ func readSnapshot(meta consensus.SnapshotMeta, r io.ReadCloser, err error) (snap
 		err = fmt.Errorf("the snapshot at index %d has format %q and index %d", meta.Index, meta.Format, snap.index)
 	}
 	if err != nil && meta.Format == checkedFormat {
-		err = &checksum.Mismatch{Index: meta.Index, Reason: err.Error()}
+		err = &logchecksum.Mismatch{Index: meta.Index, Reason: err.Error()}
 	}
 	if err != nil {
 		return snapshot{}, damaged{err}

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -25,7 +25,7 @@ type position struct {
 	gate  consensus.Gate
 	terms int32 // distinct terms up to index
 	bytes int64 // in all proposals up to index; void ones fill the backend's log too
-	sum   checksum.Sum
+	sum   logchecksum.Sum
 }
 
 // slot is a partition's part of the state.
@@ -52,7 +52,7 @@ type machine struct {
 	deleting bool             // a DeleteRecords request waits for the next checkpoint
 	leaving  map[uint32]*slot
 	effects  effects
-	trail    *checksum.Trail
+	trail    *logchecksum.Trail
 	lack     error // why the first slot was lacking; from then on the state is no longer that of the other members
 }
 
@@ -64,7 +64,7 @@ type effects struct {
 }
 
 func newMachine() *machine {
-	return &machine{slots: map[uint32]*slot{}, dirty: map[uint32]*slot{}, leaving: map[uint32]*slot{}, trail: new(checksum.Trail)}
+	return &machine{slots: map[uint32]*slot{}, dirty: map[uint32]*slot{}, leaving: map[uint32]*slot{}, trail: new(logchecksum.Trail)}
 }
 
 // change takes over what an image says about a slot, and returns the slot if it is new.

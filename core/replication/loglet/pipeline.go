@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -36,14 +36,14 @@ type Pipeline struct {
 	full     atomic.Bool   // Admit has to wait; written under mu
 
 	mu        sync.Mutex
-	drafts    []*draft     // not applied yet, in sequence
-	sent      int          // how many of them the backend has
-	paused    bool         // nothing is sent until watch has rewound
-	suspended bool         // nor while the backend says that this member does not lead
-	sequence  uint64       // that of the newest draft
-	bytes     int          // in drafts
-	checked   bool         // new drafts carry a checksum
-	sum       checksum.Sum // the log's checksum after the last draft that was sent
+	drafts    []*draft        // not applied yet, in sequence
+	sent      int             // how many of them the backend has
+	paused    bool            // nothing is sent until watch has rewound
+	suspended bool            // nor while the backend says that this member does not lead
+	sequence  uint64          // that of the newest draft
+	bytes     int             // in drafts
+	checked   bool            // new drafts carry a checksum
+	sum       logchecksum.Sum // the log's checksum after the last draft that was sent
 	blocked   bool
 	overdrawn bool // see awaitRoom
 	closed    bool
@@ -59,7 +59,7 @@ func newPipeline(backend Backend, group consensus.GroupID, gate consensus.Gate, 
 }
 
 // carryChecksums makes all further entries carry a checksum. sum is the log's checksum before the first of them.
-func (p *Pipeline) carryChecksums(sum checksum.Sum) {
+func (p *Pipeline) carryChecksums(sum logchecksum.Sum) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.checked, p.sum = true, sum

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/storage/diskquota"
 )
@@ -41,7 +41,7 @@ type Progress struct {
 	Synced  uint64            `json:"synced"` // its partitions are durable up to this index
 	Broken  string            `json:"broken,omitempty"`
 	// Checksum is the log's checksum at Synced, if it has one.
-	Checksum checksum.Sum `json:"checksum,omitempty"`
+	Checksum logchecksum.Sum `json:"checksum,omitempty"`
 	// Lacks lists, in order, the slots to which Broken applies. If it is empty, Broken applies to all.
 	Lacks []uint32 `json:"lacks,omitempty"`
 	// Epoch is the broker's.

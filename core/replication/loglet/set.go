@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checkquorum"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/logletreport"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
@@ -65,7 +65,7 @@ type setState struct {
 // broker's registration.
 func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpoch func() int64, log *slog.Logger) *Set {
 	if cfg.Findings == nil {
-		cfg.Findings = checksum.NewRegistry(checksum.Findings{})
+		cfg.Findings = logchecksum.NewRegistry(logchecksum.Findings{})
 	}
 	s := &Set{
 		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet"), unwatched{}, nil, nil},

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 )
 
 // The names of the contents of a loglet's snapshots, without and with a checksum. docs/formats/loglet.md describes them.
@@ -55,7 +55,7 @@ func (s snapshot) encode() []byte {
 	}
 	if s.sum != 0 {
 		b = be.AppendUint64(b, uint64(s.sum))
-		b = be.AppendUint32(b, uint32(checksum.Digest(0).Add(b)))
+		b = be.AppendUint32(b, uint32(logchecksum.Digest(0).Add(b)))
 	}
 	return b
 }
@@ -63,9 +63,9 @@ func (s snapshot) encode() []byte {
 func decodeSnapshot(b []byte) (s snapshot, err error) {
 	be := binary.BigEndian
 	if end := len(b) - checkedTrailer; end >= snapshotHeader && (end-snapshotHeader)%slotStateBytes == 0 {
-		s.sum = checksum.Sum(be.Uint64(b[end:]))
-		if s.sum == 0 || be.Uint32(b[end+8:]) != uint32(checksum.Digest(0).Add(b[:end+8])) {
-			return snapshot{}, errors.New(checksum.WrongSnapshot)
+		s.sum = logchecksum.Sum(be.Uint64(b[end:]))
+		if s.sum == 0 || be.Uint32(b[end+8:]) != uint32(logchecksum.Digest(0).Add(b[:end+8])) {
+			return snapshot{}, errors.New(logchecksum.WrongSnapshot)
 		}
 		b = b[:end]
 	}

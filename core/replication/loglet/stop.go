@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/logletreport"
 )
 
@@ -13,13 +13,13 @@ import (
 // not ask for the loglet to end: the others would go on, and in-sync replicas would hide the difference.
 type stop struct {
 	began    bool
-	mismatch *checksum.Mismatch // that this member has found, and not yet registered
-	caughtUp bool               // before it began, the member had applied the log up to the term of a leader
+	mismatch *logchecksum.Mismatch // that this member has found, and not yet registered
+	caughtUp bool                  // before it began, the member had applied the log up to the term of a leader
 }
 
 // refuse stops the loglet if err is a mismatch, and reports whether it is.
 func (m *member) refuse(err error) bool {
-	mismatch, ok := errors.AsType[*checksum.Mismatch](err)
+	mismatch, ok := errors.AsType[*logchecksum.Mismatch](err)
 	if ok {
 		m.stop.mismatch = mismatch
 		m.halt(mismatch)
@@ -78,9 +78,9 @@ func (m *member) secure() {
 		if syncAll(ctx, slots) != nil && ctx.Err() != nil { // a partition reports its own failure
 			return
 		}
-		var suspects []checksum.Suspect
+		var suspects []logchecksum.Suspect
 		for _, s := range slots {
-			suspects = append(suspects, checksum.Suspect{
+			suspects = append(suspects, logchecksum.Suspect{
 				Lineage: lineage, Group: m.id, Topic: s.Topic, Partition: s.Index, From: s.Partition.Settled(), Epoch: s.Partition.Copy().LastEpoch,
 			})
 		}

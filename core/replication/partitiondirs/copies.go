@@ -24,7 +24,7 @@ type Copy struct {
 	TopicID   metadata.UUID
 	Own       bool // the broker had this replica in its last run
 	Aside     bool // the directory was set aside
-	Suspect   bool // it ends with records of a stopped loglet; see checksum.Suspect
+	Suspect   bool // it ends with records of a stopped loglet; see logchecksum.Suspect
 	Disputed  bool // see LossRisks.Disputed; set only by [Histories]
 	// Whole reports that the broker has recorded no loss of its records; set only by [Histories].
 	Whole bool

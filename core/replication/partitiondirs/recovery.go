@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -62,7 +62,7 @@ const keepStraysFile = "keep-strays"
 // KeepStrays is like [Disown] for a broker that does not have its image yet. It takes effect when the broker
 // opens its partitions, in this run or a later one.
 func KeepStrays(dataDir string) error {
-	return sdkdir.WriteFile(filepath.Join(dataDir, keepStraysFile), nil)
+	return durablefs.WriteFile(filepath.Join(dataDir, keepStraysFile), nil)
 }
 
 // disownStrays carries out KeepStrays: it drops the partitions that are not assigned from marks.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/clustertime"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
@@ -39,7 +39,7 @@ type Config struct {
 	Commit wal.CommitConfig
 
 	// PageCache configures write-back and bursts.
-	PageCache pagecache.Config
+	PageCache writeback.Config
 
 	// Tiering configures the use of the object store.
 	Tiering tiering.Config
@@ -47,7 +47,7 @@ type Config struct {
 	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
 	// Findings names the suspect records that stopped loglets have left. It may be nil.
-	Findings *checksum.Registry
+	Findings *logchecksum.Registry
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
 	// ISR. Default 10 s. Kafka: replica.lag.time.max.ms.
@@ -108,7 +108,7 @@ func DefaultConfig() Config {
 	return Config{
 		Log:                    log.DefaultConfig(),
 		Commit:                 wal.DefaultCommitConfig(),
-		PageCache:              pagecache.DefaultConfig(),
+		PageCache:              writeback.DefaultConfig(),
 		Tiering:                tiering.DefaultConfig(),
 		ReplicaLagTimeMax:      10 * time.Second,
 		FetchMaxWait:           500 * time.Millisecond,

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // Two leaders of one loglet have committed different records with the same offsets and leader epoch.
 func TestFollowerReplacesSuspectRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		findings := checksum.NewRegistry(checksum.Findings{})
+		findings := logchecksum.NewRegistry(logchecksum.Findings{})
 		c := newCluster(t, t.TempDir(), 2, func(cfg *Config) { cfg.Findings = findings })
 		defer c.close()
 		topic := c.topic("orders", 1, []int32{1, 2})
@@ -33,7 +33,7 @@ func TestFollowerReplacesSuspectRecords(t *testing.T) {
 			}
 			p.highWatermark.raise(2)
 		}
-		findings.AddSuspects([]checksum.Suspect{{Topic: topic, From: 1, Epoch: epoch}})
+		findings.AddSuspects([]logchecksum.Suspect{{Topic: topic, From: 1, Epoch: epoch}})
 
 		c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(1)), ISR: []int32{1}, Unclean: true, MinLeaderEpoch: epoch + metadata.MaxUnrecordedTerms})
 		c.awaitISR(topic, 1, 2)

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 )
 
 // partitionLogs opens and closes the partitions' logs in the directories that package partitiondirs provides, publishes the
@@ -26,7 +26,7 @@ type partitionLogs struct {
 
 	dir         *partitiondirs.Dir
 	files       *filecache.Cache
-	pages       *pagecache.Manager // nil if it is turned off
+	pages       *writeback.Manager // nil if it is turned off
 	housekeeper *housekeeping.Keeper
 }
 
@@ -38,7 +38,7 @@ func newPartitionLogs(b *localBroker, partitions *partitionTable, reg prometheus
 		localBroker: b,
 		partitions:  partitions,
 		files:       filecache.NewWithPool(cfg.maxOpenFiles(), pages.BurstBytes),
-		pages:       pagecache.New(pages, cfg.fs(), pagecache.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, b.log),
+		pages:       writeback.New(pages, cfg.fs(), writeback.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, b.log),
 	}
 	pl.housekeeper = housekeeping.New(housekeeping.Config{
 		FS: cfg.fs(), DataDir: cfg.DataDir, Files: pl.files, Logs: partitions.allChores, Pressing: b.space.pressing,

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // directFile has a second descriptor for aligned writes. The kernel keeps the two coherent.
@@ -24,7 +24,7 @@ type directFile struct {
 // withDirect adds direct writes to f, if its file system supports them.
 func withDirect(f osFile) (File, error) {
 	direct, err := os.OpenFile(f.Name(), os.O_WRONLY|unix.O_DIRECT, 0)
-	if datadir.RefusesDirect(err) {
+	if durablefs.RefusesDirect(err) {
 		return f, nil
 	}
 	if err != nil {
@@ -35,7 +35,7 @@ func withDirect(f osFile) (File, error) {
 
 func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	if aligned(pieces, off) && !f.refused.Load() {
-		if n, err := f.direct.WritevAt(pieces, off); !datadir.RefusesDirect(err) {
+		if n, err := f.direct.WritevAt(pieces, off); !durablefs.RefusesDirect(err) {
 			return n, err
 		}
 		f.refused.Store(true)

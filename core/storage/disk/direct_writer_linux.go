@@ -2,7 +2,7 @@
 
 package disk
 
-import "github.com/quorate/quorate/consensus/sdk/datadir"
+import "github.com/quorate/quorate/consensus/sdk/durablefs"
 
 // A DirectWriter adds direct writes to one file that was not opened with Direct. It keeps a second
 // descriptor from Open or its first write until Close. The zero value is ready for use; calls must not overlap.
@@ -16,7 +16,7 @@ func (w *DirectWriter) Open(f File) bool {
 	opened, isOS := f.(osFile)
 	if isOS && !w.refused && w.direct.File == nil {
 		var ok bool
-		w.direct.File, ok = datadir.ReopenDirect(opened.File)
+		w.direct.File, ok = durablefs.ReopenDirect(opened.File)
 		w.refused = !ok
 	}
 	return !w.refused
@@ -28,7 +28,7 @@ func (w *DirectWriter) Refused() bool { return w.refused }
 // WritevAt is f.WritevAt, but bypasses the page cache where it can. The write still needs Sync.
 func (w *DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (int64, error) {
 	if aligned(pieces, off) && w.Open(f) && w.direct.File != nil {
-		if n, err := w.direct.WritevAt(pieces, off); !datadir.RefusesDirect(err) {
+		if n, err := w.direct.WritevAt(pieces, off); !durablefs.RefusesDirect(err) {
 			return n, err
 		}
 		w.refused = true

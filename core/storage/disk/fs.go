@@ -38,7 +38,7 @@ type FS interface {
 	// this process's user and group.
 	Free(dir string) (int64, error)
 	// Lock takes an advisory lock on dir until the returned Closer is closed or the process exits.
-	// It returns datadir.ErrLocked immediately if another process holds the lock.
+	// It returns durablefs.ErrLocked immediately if another process holds the lock.
 	Lock(dir string) (io.Closer, error)
 }
 
@@ -59,6 +59,6 @@ type File interface {
 	// error. The error matches errors.ErrUnsupported if the file system cannot do this.
 	StartWrite(off, n int64) error
 	// Forget drops the clean pages of a range from the page cache; n = 0 means to the end. See
-	// datadir.Rewrite.
+	// durablefs.Rewrite.
 	Forget(off, n int64) error
 }

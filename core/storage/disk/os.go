@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // OS is the operating system's file system.
@@ -86,7 +86,7 @@ func (OS) ReadDir(dir string) ([]string, error) {
 }
 
 // SyncDir implements FS.
-func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
+func (OS) SyncDir(dir string) error { return durablefs.Sync(dir) }
 
 // Separate reports whether two directories are known to be on different file systems.
 func Separate(fsys FS, a, b string) bool {
@@ -104,7 +104,7 @@ func (OS) Lock(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := datadir.Lock(d); errors.Is(err, datadir.ErrLocked) {
+	if err := durablefs.Lock(d); errors.Is(err, durablefs.ErrLocked) {
 		return nil, errors.Join(err, d.Close())
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, fileMode)
@@ -112,7 +112,7 @@ func (OS) Lock(dir string) (io.Closer, error) {
 		return nil, errors.Join(err, d.Close())
 	}
 	l := locks{f, d}
-	if err := datadir.Lock(f); err != nil {
+	if err := durablefs.Lock(f); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
@@ -157,7 +157,7 @@ func (f osFile) control(name string, op func(fd int) error) error {
 	return errors.Join(err, opErr)
 }
 
-func (f osFile) Forget(off, n int64) error { return datadir.Forget(f.File, off, n) }
+func (f osFile) Forget(off, n int64) error { return durablefs.Forget(f.File, off, n) }
 
 // maxPieces is IOV_MAX on Linux and macOS, the maximum number of pieces per call.
 const maxPieces = 1024

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -19,8 +19,8 @@ func TestLock(t *testing.T) {
 		locked string // the path locked by the other process, relative to the directory
 		want   error
 	}{
-		{"the directory", ".", datadir.ErrLocked},
-		{"the file in it", "lock", datadir.ErrLocked},
+		{"the directory", ".", durablefs.ErrLocked},
+		{"the file in it", "lock", durablefs.ErrLocked},
 		{"another file", "id", nil},
 	}
 	for _, tt := range tests {
@@ -36,7 +36,7 @@ func TestLock(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer other.Close()
-			if err := datadir.Lock(other); err != nil {
+			if err := durablefs.Lock(other); err != nil {
 				t.Fatal(err)
 			}
 			got, err := disk.OS{}.Lock(dir)
@@ -46,8 +46,8 @@ func TestLock(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if _, err := (disk.OS{}).Lock(dir); !errors.Is(err, datadir.ErrLocked) {
-				t.Errorf("locked twice: got %v, want datadir.ErrLocked", err)
+			if _, err := (disk.OS{}).Lock(dir); !errors.Is(err, durablefs.ErrLocked) {
+				t.Errorf("locked twice: got %v, want durablefs.ErrLocked", err)
 			}
 			if err := got.Close(); err != nil {
 				t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // uncachedBytes is the size of a direct read. The kernel does not read ahead of these.
@@ -43,7 +43,7 @@ func (f *uncachedFile) ReadAt(p []byte, at int64) (n int, err error) {
 			return err
 		})
 		switch {
-		case datadir.RefusesDirect(err) && f.setFlags(0) == nil:
+		case durablefs.RefusesDirect(err) && f.setFlags(0) == nil:
 			return f.osFile.ReadAt(p, at)
 		case err != nil:
 			return n, err

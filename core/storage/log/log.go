@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 )
 
 // Log is one partition's log. Each of its parts owns its state, and none refers back to the Log.
@@ -53,7 +53,7 @@ type published struct {
 
 	erased erasures // written by the compaction
 
-	pages pagecache.Tracker // the writer and the readers report to it
+	pages writeback.Tracker // the writer and the readers report to it
 }
 
 // giveBack returns the borrowed maintainer.

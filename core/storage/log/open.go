@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
@@ -27,7 +27,7 @@ type options struct {
 	partition int32
 	onDurable func()
 	files     *filecache.Cache
-	pages     *pagecache.Manager
+	pages     *writeback.Manager
 	salvage   bool
 	keepStart bool
 	maxEpoch  int32
@@ -58,7 +58,7 @@ func WithOnDurable(f func()) Option { return func(o *options) { o.onDurable = f 
 func WithFiles(c *filecache.Cache) Option { return func(o *options) { o.files = c } }
 
 // WithPageCache lets m write back and evict the log's pages. m may be nil.
-func WithPageCache(m *pagecache.Manager) Option { return func(o *options) { o.pages = m } }
+func WithPageCache(m *writeback.Manager) Option { return func(o *options) { o.pages = m } }
 
 // WithFS replaces the operating system's file system, for tests.
 func WithFS(fsys disk.FS) Option { return func(o *options) { o.fsys = fsys } }

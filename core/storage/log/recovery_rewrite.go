@@ -3,7 +3,7 @@ package log
 import (
 	"os"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -44,7 +44,7 @@ func (r *recovery) rewrite(segments []*segment, proven wal.Place) error {
 			from = proven.Position
 		}
 		size := s.size.Load()
-		if err := datadir.Rewrite(s.file, from, size); err != nil {
+		if err := durablefs.Rewrite(s.file, from, size); err != nil {
 			return err
 		}
 		rewritten += max(0, size-from)
@@ -60,7 +60,7 @@ func rewriteSnapshot(fsys disk.FS, name string) error {
 	}
 	size, err := f.Size()
 	if err == nil {
-		err = datadir.Rewrite(f, 0, size)
+		err = durablefs.Rewrite(f, 0, size)
 	}
 	if err == nil {
 		err = f.Sync()

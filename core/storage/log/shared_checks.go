@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -24,12 +24,12 @@ const (
 type checkedRun struct {
 	at, size    int64
 	first, last batchOffsets
-	evicted     pagecache.Evictions // from before the batches were read
+	evicted     writeback.Evictions // from before the batches were read
 }
 
 type batchOffsets struct{ base, last int64 }
 
-func runOf(b record.Batch, at int64, evicted pagecache.Evictions) checkedRun {
+func runOf(b record.Batch, at int64, evicted writeback.Evictions) checkedRun {
 	offsets := batchOffsets{b.BaseOffset(), b.LastOffset()}
 	return checkedRun{at, int64(b.Size()), offsets, offsets, evicted}
 }
@@ -103,7 +103,7 @@ func (c *sharedChecks) begin(from segmentPosition) (end func()) {
 }
 
 // find returns the run that starts at a position, unless this node has evicted it from the page cache since its check.
-func (c *sharedChecks) find(from segmentPosition, evicted pagecache.Evictions) (run checkedRun, ok bool) {
+func (c *sharedChecks) find(from segmentPosition, evicted writeback.Evictions) (run checkedRun, ok bool) {
 	if c == nil {
 		return run, false
 	}

@@ -2,21 +2,21 @@ package log
 
 import (
 	"github.com/quorate/quorate/core/storage/log/filecache"
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 )
 
-// cached implements [pagecache.Log], so that Log does not export WriteBack.
+// cached implements [writeback.Log], so that Log does not export WriteBack.
 type cached struct{ *Log }
 
-func (c cached) WriteBack(route filecache.Route) (pagecache.Extent, error) {
+func (c cached) WriteBack(route filecache.Route) (writeback.Extent, error) {
 	s := c.pub.view.Load().active()
 	from, to := s.writtenBack, s.wholeUnits()
 	direct, err := s.file.WriteBack(route) // appends that writer.store writes immediately ignore the route
 	if err != nil || to <= from {
-		return pagecache.Extent{}, err
+		return writeback.Extent{}, err
 	}
 	s.writtenBack = to
-	e := pagecache.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load(), Uncached: direct}
+	e := writeback.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load(), Uncached: direct}
 	if direct {
 		return e, nil
 	}

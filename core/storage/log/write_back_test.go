@@ -14,15 +14,15 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
-	"github.com/quorate/quorate/core/storage/log/pagecache"
+	"github.com/quorate/quorate/core/storage/log/writeback"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
-const writeBackBytes = pagecache.WriteBackBytes
+const writeBackBytes = writeback.WriteBackBytes
 
 // openCached opens logs whose pages are managed as a broker does it.
 func openCached(t *testing.T, fsys disk.FS, n int, burstBytes int64, opts ...Option) *committed {
-	pages := pagecache.New(pagecache.Config{Enabled: true, BurstBytes: burstBytes}, fsys, pagecache.Paths{}, slog.New(slog.DiscardHandler))
+	pages := writeback.New(writeback.Config{Enabled: true, BurstBytes: burstBytes}, fsys, writeback.Paths{}, slog.New(slog.DiscardHandler))
 	w := openCommitted(t, fsys, n, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 2<<20, 8<<20 }, append(opts, WithPageCache(pages))...)
 	go func() {
 		if err := pages.Run(t.Context()); err != nil {

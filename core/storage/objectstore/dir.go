@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/storage/mountcheck"
+	"github.com/quorate/quorate/core/storage/missingmount"
 )
 
 // Dir is a Store in the directory of that path, with one file for each object. It never creates that directory, because
@@ -36,8 +36,8 @@ func (d Dir) checkRoot() error {
 	if _, err := os.Stat(string(d) + "/"); err != nil {
 		return fmt.Errorf("%w; create or mount the directory, or correct tiering/url", err)
 	}
-	if mountcheck.IsEmpty(string(d)) { // it must not pass for a store that has lost its objects
-		return mountcheck.System().Check(string(d))
+	if missingmount.IsEmpty(string(d)) { // it must not pass for a store that has lost its objects
+		return missingmount.System().Check(string(d))
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (d Dir) Put(ctx context.Context, name string, body io.Reader) error {
 }
 
 func (d Dir) put(ctx context.Context, name string, body io.Reader) error {
-	if err := cmp.Or(CheckName(name), ctx.Err(), d.checkRoot(), mountcheck.System().Check(string(d))); err != nil {
+	if err := cmp.Or(CheckName(name), ctx.Err(), d.checkRoot(), missingmount.System().Check(string(d))); err != nil {
 		return err
 	}
 	upload := path.Join(path.Dir(name), uploadPrefix+rand.Text())

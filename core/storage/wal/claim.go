@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -56,7 +56,7 @@ func (c *claim) acquire() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return c.lost(m)
 	}
-	if errors.Is(err, datadir.ErrLocked) {
+	if errors.Is(err, durablefs.ErrLocked) {
 		return fmt.Errorf("commit log directory %s is in use by another quorate process: stop that process, or set kafka/wal.dir to another directory", c.cfg.Dir)
 	}
 	if err != nil {

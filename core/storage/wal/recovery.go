@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal/ring"
 	"github.com/quorate/quorate/protocol/record"
@@ -232,14 +232,14 @@ func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
 		return fmt.Errorf("redo: %w", err)
 	}
 	l.file, l.segment = f, base
-	// Writing into pages that an earlier process failed to sync is not enough; see datadir.Rewrite.
+	// Writing into pages that an earlier process failed to sync is not enough; see durablefs.Rewrite.
 	// Everything before the first frame is durable. So are the whole blocks up to the end of a range that was synced in
 	// place, which have no other copy and must not be written again.
 	size, err := f.Size()
 	if err != nil {
 		return fmt.Errorf("redo: %w", err)
 	}
-	return datadir.Rewrite(f, max(int64(frame.Position), r.synced[frame.Owner][base]), size)
+	return durablefs.Rewrite(f, max(int64(frame.Position), r.synced[frame.Owner][base]), size)
 }
 
 // settle makes the open segment durable and closes it.

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 )
 
 const urlForm = "postgres://USER:PASSWORD@HOST:5432/DATABASE"
@@ -69,7 +69,7 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	}
 	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // of several hosts, skip the standbys
 	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe               // a pooler may not know a prepared statement
-	c.LookupFunc = dialer.Lookup                                          // outlasts a dead name server
+	c.LookupFunc = dnsfallback.Lookup                                     // outlasts a dead name server
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
 	config.PingTimeout = cmp.Or(config.PingTimeout, time.Second)
 	config.MaxConns = 6

@@ -6,23 +6,23 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
+	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
-	"github.com/quorate/quorate/core/cluster/nodeidentity"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
-// nodeDir implements nodeidentity.Directory and nodeidentity.LogPosition.
+// nodeDir implements diskadmission.Directory and diskadmission.LogPosition.
 type nodeDir struct{ *process }
 
 // local returns what the disk says about itself. fault is that of the previous process.
-func (n nodeDir) local(fault error) nodeidentity.Local {
+func (n nodeDir) local(fault error) diskadmission.Local {
 	g := n.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.joinState == joined && g.directories[g.state.Current.Number] == nil {
 		fault = errors.New("the metadata log is missing")
 	}
-	return nodeidentity.Local{
+	return diskadmission.Local{
 		Replica: g.replicaID, Observer: g.joinState == observing, Incarnation: g.incarnation,
 		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault, LogPosition: n,
 	}

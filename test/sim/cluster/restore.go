@@ -16,12 +16,12 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
+	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
 	replicas "github.com/quorate/quorate/core/replication/replica"
@@ -42,8 +42,8 @@ type restoration struct {
 	history     []int32 // --history
 	file        *metadata.Image
 
-	found []metadatarestore.Survey // the disks as they were, once run has compared them
-	plan  *metadatarestore.Plan
+	found []restoreplan.Survey // the disks as they were, once run has compared them
+	plan  *restoreplan.Plan
 }
 
 // restorer is the command on one machine.
@@ -51,7 +51,7 @@ type restorer struct {
 	*process
 	cfg     replicas.Config
 	log     *slog.Logger
-	own     metadatarestore.Survey // without the partitions
+	own     restoreplan.Survey // without the partitions
 	present *metadata.Image
 	images  []*metadata.Image
 }
@@ -71,7 +71,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 	if r.found, err = surveyAll(all); err != nil {
 		return err
 	}
-	compared, err := metadatarestore.Compare(r.found, r.history)
+	compared, err := restoreplan.Compare(r.found, r.history)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.plan, err = metadatarestore.NewPlan(metadatarestore.Input{File: saved, Surveys: surveys, History: r.history}); err != nil {
+	if r.plan, err = restoreplan.NewPlan(restoreplan.Input{File: saved, Surveys: surveys, History: r.history}); err != nil {
 		return err
 	}
 	if err := onEach(all, func(n *restorer) error { return n.commit(r) }); err != nil {
@@ -128,7 +128,7 @@ func (m *machine) newRestorer(ctx context.Context, onto *backend) (n *restorer, 
 	if err != nil {
 		return nil, err
 	}
-	n.own = metadatarestore.Survey{
+	n.own = restoreplan.Survey{
 		Node: int32(m.host), Replica: g.replicaID, Address: m.cfg.Cluster.Advertise, ReplicaAddress: m.cfg.Consensus.Peer.Advertise,
 		Incarnation: g.incarnation, Applied: applied.Index, AppliedTerm: applied.Term, Clean: partitiondirs.StoppedCleanly(m.drive, dataDir),
 		Backend: g.state.Current.Backend, Role: m.cfg.Consensus.Role, Configured: onto.name,
@@ -139,7 +139,7 @@ func (m *machine) newRestorer(ctx context.Context, onto *backend) (n *restorer, 
 // readPresent reads the machine's metadata from its log, or from its copy if a database has the log.
 func (n *restorer) readPresent() (err error) {
 	kept := n.m.site.kept.Load()
-	at := &metadatarestore.Position{Incarnation: n.founding}
+	at := &restoreplan.Position{Incarnation: n.founding}
 	if n.own.Backend == databaseBackend {
 		n.present, n.own.Copied = kept.image, kept.written
 		at.Term, at.Index = kept.image.Term, kept.image.Index
@@ -157,7 +157,7 @@ func (n *restorer) readPresent() (err error) {
 	if err != nil {
 		return err
 	}
-	n.own.Stopped = slices.ContainsFunc(findings.Current().Stops, func(s checksum.Stop) bool {
+	n.own.Stopped = slices.ContainsFunc(findings.Current().Stops, func(s logchecksum.Stop) bool {
 		return s.Group == consensus.Metadata && s.Lineage == n.present.Lineage
 	})
 	var snapshot bytes.Buffer
@@ -166,7 +166,7 @@ func (n *restorer) readPresent() (err error) {
 	return err
 }
 
-func surveyAll(all []*restorer) (surveys []metadatarestore.Survey, err error) {
+func surveyAll(all []*restorer) (surveys []restoreplan.Survey, err error) {
 	for _, n := range all {
 		s := n.own
 		s.Clock = n.m.site.now()
@@ -179,7 +179,7 @@ func surveyAll(all []*restorer) (surveys []metadatarestore.Survey, err error) {
 	return surveys, nil
 }
 
-func (n *restorer) traceSurvey(s metadatarestore.Survey) {
+func (n *restorer) traceSurvey(s restoreplan.Survey) {
 	t, actor := n.m.c.trace, fmt.Sprint("restore ", s.Node)
 	t.add(actor, anyPartition, "has the metadata %+v, and has applied entry %d of term %d", *s.Log, s.Applied, s.AppliedTerm)
 	for _, c := range s.Copies {
@@ -188,7 +188,7 @@ func (n *restorer) traceSurvey(s metadatarestore.Survey) {
 }
 
 // replay completes the partitions from the commit log and from the loglets in the database, as backend.TopicLogs does.
-func (n *restorer) replay(ctx context.Context, compared *metadatarestore.Comparison) error {
+func (n *restorer) replay(ctx context.Context, compared *restoreplan.Comparison) error {
 	filter, err := compared.ReplayFilter(n.own.Node)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol/record"
@@ -327,7 +327,7 @@ func (h *chronicle) recordsOn(machines []*machine) holdings {
 }
 
 // has reports whether a node had a fact before a restore.
-func (held holdings) has(s metadatarestore.Survey, f *fact) bool {
+func (held holdings) has(s restoreplan.Survey, f *fact) bool {
 	switch f.kind {
 	case aRecord:
 		return held[s.Node][entry{offset: f.offset, value: f.value}]
@@ -345,7 +345,7 @@ func (h *chronicle) noteRestore(r *restoration, held holdings) {
 	if r.history != nil {
 		source = r.history[0]
 	}
-	chosen := r.found[slices.IndexFunc(r.found, func(s metadatarestore.Survey) bool { return s.Node == source })]
+	chosen := r.found[slices.IndexFunc(r.found, func(s restoreplan.Survey) bool { return s.Node == source })]
 	kept := h.era(chosen.Incarnation)
 	if r.history == nil {
 		h.checkChoice(r, kept)
@@ -353,7 +353,7 @@ func (h *chronicle) noteRestore(r *restoration, held holdings) {
 	heirs := h.surveysOf(r, kept)
 	next := newEra(r.machines, r.onto, kept)
 	for _, f := range kept.owed {
-		holders := len(slices.DeleteFunc(slices.Clone(heirs), func(s metadatarestore.Survey) bool { return !held.has(s, f) }))
+		holders := len(slices.DeleteFunc(slices.Clone(heirs), func(s restoreplan.Survey) bool { return !held.has(s, f) }))
 		// If all nodes take part, a record is owed even if none of them has kept it in its partition.
 		guaranteed := f.kind == aRecord && len(heirs) == len(kept.voters) && !h.isExcused(f)
 		var owed bool
@@ -376,8 +376,8 @@ func (h *chronicle) noteRestore(r *restoration, held holdings) {
 	h.eras[r.incarnation] = next
 }
 
-func (h *chronicle) surveysOf(r *restoration, e *era) []metadatarestore.Survey {
-	return slices.DeleteFunc(slices.Clone(r.found), func(s metadatarestore.Survey) bool { return h.era(s.Incarnation) != e })
+func (h *chronicle) surveysOf(r *restoration, e *era) []restoreplan.Survey {
+	return slices.DeleteFunc(slices.Clone(r.found), func(s restoreplan.Survey) bool { return h.era(s.Incarnation) != e })
 }
 
 // checkChoice verifies a restore that has chosen among several eras by itself.

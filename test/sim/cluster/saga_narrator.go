@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/node/metadatarestore"
+	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -215,9 +215,9 @@ func (n *narrator) restore(ctx context.Context, machines []*machine) {
 	err := n.attempt(ctx, r)
 	for _, chosen := range n.shuffled(machines) {
 		switch {
-		case errors.Is(err, metadatarestore.ErrTwoHistories):
+		case errors.Is(err, restoreplan.ErrTwoHistories):
 			r.history = []int32{int32(chosen.host)}
-		case errors.Is(err, metadatarestore.ErrNeedsFile):
+		case errors.Is(err, restoreplan.ErrNeedsFile):
 			r.history, r.file = []int32{int32(chosen.host)}, chosen.site.kept.Load().image
 		default:
 			continue

@@ -54,7 +54,7 @@ func (c *Conn) welcome(ctx context.Context, greet Greeter) (serve func(), err er
 
 // Dial connects to address, checks that the certificate there is valid for replica, and calls greet to send the
 // backend's greeting. The replica is consensus.NoLeader if it is unknown. ctx limits all three steps, but not the life
-// of the connection, which the caller closes. Set a time limit with dialer.Within, which excludes the look-up of a name.
+// of the connection, which the caller closes. Set a time limit with dnsfallback.Within, which excludes the look-up of a name.
 func (e *Endpoint) Dial(ctx context.Context, address string, replica uint64, greet func(*Conn) error) (*Conn, error) {
 	socket, err := e.cfg.Dial(ctx, address)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/consensus/sdk/lobby"
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
@@ -118,7 +118,7 @@ type Greeter func(conn *Conn) (serve func(), err error)
 func (e *Endpoint) Serve(greet Greeter) {
 	e.running.Go(func() { e.accept(greet) })
 	if e.cfg.Peers != nil {
-		e.running.Go(func() { dialer.Prefetch(e.ctx, e.cfg.Peers) })
+		e.running.Go(func() { dnsfallback.Prefetch(e.ctx, e.cfg.Peers) })
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/adminrpc"
@@ -19,7 +19,7 @@ const appendTimeout = 5 * time.Second
 
 // Parcel is a batch of dead letters for one partition.
 type Parcel struct {
-	progress.Key
+	statestore.Key
 	Batch []byte
 }
 

@@ -3,7 +3,7 @@ package deadletter
 import (
 	"encoding/binary"
 
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -18,9 +18,9 @@ const (
 )
 
 // messages are the values of MessageHeader. Programs compare them, so they are Kafka's.
-var messages = map[progress.Reason][]byte{
-	progress.Rejected:  []byte("Offset rejected by client."),
-	progress.Exhausted: []byte("Offset delivery count exceeded the threshold."),
+var messages = map[statestore.Reason][]byte{
+	statestore.Rejected:  []byte("Offset rejected by client."),
+	statestore.Exhausted: []byte("Offset delivery count exceeded the threshold."),
 }
 
 // letter is a dead letter. Its bytes may belong to the original's batch.

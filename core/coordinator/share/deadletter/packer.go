@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/protocol/adminrpc"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -80,12 +80,12 @@ func (p *packer) shrink() bool {
 	}
 	first := p.due.Ranges[0]
 	first.Last = first.First
-	p.due.Ranges = []progress.Range{first}
+	p.due.Ranges = []statestore.Range{first}
 	return true
 }
 
 // offsets yields each due offset with its range.
-func (p *packer) offsets(yield func(int64, progress.Range) bool) {
+func (p *packer) offsets(yield func(int64, statestore.Range) bool) {
 	for _, r := range p.due.Ranges {
 		for offset := r.First; offset <= r.Last; offset++ {
 			if !yield(offset, r) {
@@ -95,7 +95,7 @@ func (p *packer) offsets(yield func(int64, progress.Range) bool) {
 	}
 }
 
-func (p *packer) letterFor(reader *originals, offset int64, r progress.Range) (l letter, err error) {
+func (p *packer) letterFor(reader *originals, offset int64, r statestore.Range) (l letter, err error) {
 	var o original
 	found, whole := false, p.copies && !p.bare
 	if whole || p.relays {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/clustertime"
-	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/coordinator/share/statestore"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
@@ -43,7 +43,7 @@ type Config struct {
 	// MaxRequestBytes is the size of the largest request that a broker takes from another.
 	MaxRequestBytes int
 	// Leader returns the leader of a partition, or a negative id.
-	Leader func(progress.Key) int32
+	Leader func(statestore.Key) int32
 	// CreateTopic creates a topic that is enabled for dead letters, and returns once the image has it.
 	CreateTopic func(ctx context.Context, name string) error
 	// CatchUp returns once the image has every change that was committed before the call.
@@ -58,8 +58,8 @@ type Log interface {
 // Due lists the records of one partition for which a group has to write dead letters.
 type Due struct {
 	Group string
-	progress.Key
-	Ranges      []progress.Range // at least one, ascending, each with a Reason
+	statestore.Key
+	Ranges      []statestore.Range // at least one, ascending, each with a Reason
 	Log         Log
 	LeaderEpoch int32
 }
@@ -68,7 +68,7 @@ type Due struct {
 func (d Due) end() int64 { return d.Ranges[len(d.Ranges)-1].Last + 1 }
 
 // records returns the number of records.
-func (d Due) records() int64 { return progress.State{Ranges: d.Ranges}.DeadLetters() }
+func (d Due) records() int64 { return statestore.State{Ranges: d.Ranges}.DeadLetters() }
 
 // Writer writes dead letters for all groups of a broker, within one budget of memory.
 type Writer struct {
@@ -132,7 +132,7 @@ func (w *Writer) latestImage(ctx context.Context) (*metadata.Image, error) {
 
 // destination is a partition that may take dead letters.
 type destination struct {
-	progress.Key
+	statestore.Key
 	name     string
 	leader   int32
 	config   metadata.TopicConfig

@@ -6,25 +6,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/adminclient/switchstatus"
 	"github.com/quorate/quorate/core/cluster/commithealth"
-	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
 // healthy returns three voters, of which node 2 leads term 4 and node 3 is five entries behind.
 func healthy() (all nodes) {
-	members := []admin.Member{{Replica: 1, Broker: 1, Role: "voter"}, {Replica: 2, Broker: 2, Role: "voter"}, {Replica: 3, Broker: 3, Role: "voter"}}
+	members := []httpserver.Member{{Replica: 1, Broker: 1, Role: "voter"}, {Replica: 2, Broker: 2, Role: "voter"}, {Replica: 3, Broker: 3, Role: "voter"}}
 	for id := int32(1); id <= 3; id++ {
-		all = append(all, impersonation.Reply[Node]{Broker: id, Value: Node{Log: admin.ConsensusStatus{
-			Node: id, Name: "etcd-raft", Config: admin.Configuration{Members: members},
-			Replica: admin.ReplicaStatus{Role: "follower", Term: 4, CommitIndex: 100, AppliedIndex: 100},
+		all = append(all, impersonation.Reply[Node]{Broker: id, Value: Node{Log: httpserver.ConsensusStatus{
+			Node: id, Name: "etcd-raft", Config: httpserver.Configuration{Members: members},
+			Replica: httpserver.ReplicaStatus{Role: "follower", Term: 4, CommitIndex: 100, AppliedIndex: 100},
 		}}})
 	}
 	all[1].Value.Log.Replica.Role = "leader-ready"
-	all[1].Value.Log.Peers = []admin.PeerProgress{{Replica: 1, Match: 100}, {Replica: 3, Match: 97}}
+	all[1].Value.Log.Peers = []httpserver.PeerProgress{{Replica: 1, Match: 100}, {Replica: 3, Match: 97}}
 	all[2].Value.Log.Replica.AppliedIndex = 95
 	return all
 }
@@ -59,7 +59,7 @@ func TestDescribeLog(t *testing.T) {
 			return n
 		}, "follower 0, leader 0, observer 5", "works without node 3"},
 		{"no plugin answers", func(n nodes) nodes {
-			n[0].Value.Log = admin.ConsensusStatus{Error: "unavailable", Plugin: admin.PluginStatus{State: "backoff"}}
+			n[0].Value.Log = httpserver.ConsensusStatus{Error: "unavailable", Plugin: httpserver.PluginStatus{State: "backoff"}}
 			return n[:1]
 		}, "plugin backoff -1", "No replica"},
 	} {
@@ -100,21 +100,21 @@ func TestDescribeSwitch(t *testing.T) {
 
 func TestLogletsAreShownAsTheirLeaderSeesThem(t *testing.T) {
 	all := healthy()
-	view := func(node int, id uint64, term, leader int32, lag int64) replicationstatus.Loglet {
-		l := replicationstatus.Loglet{ID: id, Leader: leader, Members: []replicationstatus.Member{{Broker: 3, LagBytes: lag}, {Broker: 1, InSync: true}, {Broker: 2, InSync: true}}}
+	view := func(node int, id uint64, term, leader int32, lag int64) logletstatus.Loglet {
+		l := logletstatus.Loglet{ID: id, Leader: leader, Members: []logletstatus.Member{{Broker: 3, LagBytes: lag}, {Broker: 1, InSync: true}, {Broker: 2, InSync: true}}}
 		own := &all[node-1].Value.Topics
-		own.Loglets, own.Local = append(own.Loglets, l), append(own.Local, admin.LogletReplica{Loglet: id, Terms: term})
+		own.Loglets, own.Local = append(own.Loglets, l), append(own.Local, httpserver.LogletReplica{Loglet: id, Terms: term})
 		return l
 	}
 	stale := view(1, 7, 1, 1, 0)
 	view(2, 7, 2, 2, 2048)
 	view(3, 7, 2, 2, 1)
 	view(2, 8, 1, 2, 0) // carries only hidden topics
-	rows := describeLoglets(all, nil, replicationstatus.Report{Loglets: []replicationstatus.Loglet{stale}})
+	rows := describeLoglets(all, nil, logletstatus.Report{Loglets: []logletstatus.Loglet{stale}})
 	if want := "[{1 {in sync } } {2 {leader ok} } {3 {out of sync warn} 2 KiB}]"; len(rows) != 1 || rows[0].Term != 2 || fmt.Sprint(rows[0].Replicas) != want {
 		t.Errorf("got %+v, want one with %s", rows, want)
 	}
-	rows = describeLoglets(all, absences{1: {Tone: "bad", Text: "cut off"}}, replicationstatus.Report{Loglets: []replicationstatus.Loglet{stale}})
+	rows = describeLoglets(all, absences{1: {Tone: "bad", Text: "cut off"}}, logletstatus.Report{Loglets: []logletstatus.Loglet{stale}})
 	if got := rows[0].Replicas[0].State; got != (badge{"cut off", "bad"}) {
 		t.Errorf("a member on a silent node: got %+v", got)
 	}
@@ -126,7 +126,7 @@ func TestALogThatCommitsNothingIsAProblem(t *testing.T) {
 	if got := describeLog(all, nil, nil).Problem; got.Tone != "bad" || !strings.Contains(got.Text, "commits nothing") {
 		t.Errorf("the metadata log: got %+v", got)
 	}
-	if got := describeLoglets(all, nil, replicationstatus.Report{Loglets: []replicationstatus.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
+	if got := describeLoglets(all, nil, logletstatus.Report{Loglets: []logletstatus.Loglet{{ID: 2}}})[0]; !got.troubled || got.Problem == "" {
 		t.Errorf("the loglet: got %+v", got)
 	}
 }

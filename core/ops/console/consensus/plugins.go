@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/timeseries"
 )
 
@@ -16,7 +16,7 @@ type pluginRow struct {
 	Node                  int32
 	Backend, Version, Use string
 	Badge                 badge
-	admin.PluginStatus
+	httpserver.PluginStatus
 }
 
 func pluginsTable(r *frame.Request, all nodes) frame.Table[pluginRow] {
@@ -24,7 +24,7 @@ func pluginsTable(r *frame.Request, all nodes) frame.Table[pluginRow] {
 	for id, n := range all.answered {
 		for _, b := range n.Log.Backends {
 			use := "metadata log"
-			if b.Use != admin.CurrentBackend {
+			if b.Use != httpserver.CurrentBackend {
 				use = b.Use + " " + use
 			}
 			rows = append(rows, pluginRow{id, humanize.Backend(b.Name, b.Plugin.Name), b.Version, use, pluginBadge(b.Plugin), b.Plugin})
@@ -45,7 +45,7 @@ func pluginsTable(r *frame.Request, all nodes) frame.Table[pluginRow] {
 	}})
 }
 
-func pluginBadge(p admin.PluginStatus) badge {
+func pluginBadge(p httpserver.PluginStatus) badge {
 	switch {
 	case p.CrashLoop:
 		return badge{"crash loop", "bad"}

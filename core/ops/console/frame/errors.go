@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/core/adminclient/clienterror"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // statusError is an error with its HTTP status.
@@ -83,7 +83,7 @@ func Sentence(err error) string {
 }
 
 // WantsPage reports whether a browser will show the response, as opposed to a script that reads it.
-func (r *Request) WantsPage() bool { return admin.PrefersHTML(r.HTTP) }
+func (r *Request) WantsPage() bool { return httpserver.PrefersHTML(r.HTTP) }
 
 // fail answers with an error: as a page for a browser, and as text for a script.
 func (r *Request) fail(err error) {

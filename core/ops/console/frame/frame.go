@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/clustertime"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
@@ -65,14 +65,14 @@ type Section struct {
 	Routes []Route
 }
 
-// Gate identifies people. admin.Gate implements it, and documents the methods.
+// Gate identifies people. httpserver.Gate implements it, and documents the methods.
 type Gate interface {
 	CheckHost(*http.Request) error
-	Ways(*http.Request) admin.Ways
+	Ways(*http.Request) httpserver.Ways
 	Confidential(*http.Request) bool
-	LogIn(w http.ResponseWriter, r *http.Request, user, secret string) (admin.Login, error)
-	Identify(http.ResponseWriter, *http.Request) (admin.Login, error)
-	Admit(*http.Request, admin.Login) (admin.Person, error)
+	LogIn(w http.ResponseWriter, r *http.Request, user, secret string) (httpserver.Login, error)
+	Identify(http.ResponseWriter, *http.Request) (httpserver.Login, error)
+	Admit(*http.Request, httpserver.Login) (httpserver.Person, error)
 	Hold(http.ResponseWriter, *http.Request) (release func(), ok bool)
 }
 
@@ -102,7 +102,7 @@ type Config struct {
 	Metadata func() (*metadata.Image, metadata.BrokerConfig)
 }
 
-// Console serves the pages of its sections. It implements admin.Console.
+// Console serves the pages of its sections. It implements httpserver.Console.
 type Console struct {
 	cfg      Config
 	log      *slog.Logger
@@ -142,7 +142,7 @@ func New(cfg Config, sections []Section, log *slog.Logger) *Console {
 	return c
 }
 
-// Serves implements admin.Console.
+// Serves implements httpserver.Console.
 func (c *Console) Serves(r *http.Request) bool {
 	_, pattern := c.routes().Handler(c.withoutPrefix(r))
 	return pattern != ""

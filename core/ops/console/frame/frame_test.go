@@ -20,27 +20,27 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 )
 
 // anyPassword is a gate that believes every login form.
 type anyPassword struct{}
 
-func (anyPassword) CheckHost(*http.Request) error   { return nil }
-func (anyPassword) Confidential(*http.Request) bool { return true }
-func (anyPassword) Ways(*http.Request) admin.Ways   { return admin.Ways{Password: true} }
+func (anyPassword) CheckHost(*http.Request) error      { return nil }
+func (anyPassword) Confidential(*http.Request) bool    { return true }
+func (anyPassword) Ways(*http.Request) httpserver.Ways { return httpserver.Ways{Password: true} }
 
-func (anyPassword) LogIn(_ http.ResponseWriter, _ *http.Request, user, _ string) (admin.Login, error) {
-	return admin.Login{User: user, Proof: admin.Password, Fingerprint: auth.Fingerprint{User: user}}, nil
+func (anyPassword) LogIn(_ http.ResponseWriter, _ *http.Request, user, _ string) (httpserver.Login, error) {
+	return httpserver.Login{User: user, Proof: httpserver.Password, Fingerprint: auth.Fingerprint{User: user}}, nil
 }
 
-func (anyPassword) Identify(http.ResponseWriter, *http.Request) (admin.Login, error) {
-	return admin.Login{}, admin.ErrNoLogin
+func (anyPassword) Identify(http.ResponseWriter, *http.Request) (httpserver.Login, error) {
+	return httpserver.Login{}, httpserver.ErrNoLogin
 }
 
-func (anyPassword) Admit(_ *http.Request, l admin.Login) (admin.Person, error) {
-	return admin.Person{Login: l, Principal: l.Principal()}, nil
+func (anyPassword) Admit(_ *http.Request, l httpserver.Login) (httpserver.Person, error) {
+	return httpserver.Person{Login: l, Principal: l.Principal()}, nil
 }
 
 func (anyPassword) Hold(http.ResponseWriter, *http.Request) (func(), bool) { return func() {}, true }

@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 // loginTemplate has the only posted forms that belong to no Change.
@@ -15,7 +15,7 @@ const loginTemplate = "login"
 
 // loginForm is the data of the login page.
 type loginForm struct {
-	admin.Ways
+	httpserver.Ways
 	User string
 	Next string // the page to show afterwards
 }
@@ -55,21 +55,21 @@ func (c *Console) stillAdmitted(r *Request) bool {
 func (c *Console) askForLogin(r *Request, form loginForm, cause error) {
 	status := http.StatusUnauthorized
 	switch {
-	case errors.Is(cause, admin.ErrStarting):
+	case errors.Is(cause, httpserver.ErrStarting):
 		r.fail(Errorf(http.StatusServiceUnavailable, "%w; it is starting, or waiting for a majority of the cluster", cause))
 		return
-	case errors.Is(cause, admin.ErrTooManyLogins):
+	case errors.Is(cause, httpserver.ErrTooManyLogins):
 		status = http.StatusTooManyRequests
 	case cause == nil:
 		status = http.StatusOK
 	}
-	if cause != nil && !admin.PrefersHTML(r.HTTP) {
+	if cause != nil && !httpserver.PrefersHTML(r.HTTP) {
 		http.Error(r.w, Sentence(cause), status)
 		return
 	}
 	form.Ways = c.cfg.Gate.Ways(r.HTTP)
 	page := Page{Template: loginTemplate, Title: "Log in", Data: form}
-	if !errors.Is(cause, admin.ErrNoLogin) {
+	if !errors.Is(cause, httpserver.ErrNoLogin) {
 		page.Problem = cause
 	}
 	r.renderOwn(status, page)

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 //go:embed templates static
@@ -76,7 +76,7 @@ type layout struct {
 	AtRoot     bool
 	Nav, Tabs  []place
 
-	Person              admin.Person
+	Person              httpserver.Person
 	InSession, CanLogIn bool
 
 	Notice, Problem string

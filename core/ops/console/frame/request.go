@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/clustertime"
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 	"github.com/quorate/quorate/core/ops/impersonation"
 	"github.com/quorate/quorate/core/ops/timeseries"
 )
@@ -38,7 +38,7 @@ type Request struct {
 	console   *Console
 	section   *section
 	w         http.ResponseWriter
-	person    admin.Person
+	person    httpserver.Person
 	inSession bool
 
 	events      *Events
@@ -70,7 +70,7 @@ func (c *Console) request(w http.ResponseWriter, r *http.Request, s *section) *R
 	return &Request{HTTP: r, console: c, section: s, w: w}
 }
 
-func (r *Request) setPerson(p admin.Person, inSession bool) {
+func (r *Request) setPerson(p httpserver.Person, inSession bool) {
 	r.person, r.inSession, r.Principal, r.Host = p, inSession, p.Principal, p.Host
 }
 
@@ -144,7 +144,7 @@ func (r *Request) ReadOnly() bool { return r.console.cfg.ReadOnly }
 
 // LoggedInWithPassword reports whether the person's login rests on the password of a user.
 func (r *Request) LoggedInWithPassword(user string) bool {
-	return r.person.Proof == admin.Password && r.person.User == user
+	return r.person.Proof == httpserver.Password && r.person.User == user
 }
 
 // Confidential reports whether a password may be sent the way this request came.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/httpserver"
 )
 
 const (
@@ -32,7 +32,7 @@ type sessions struct {
 type sessionKey [sha256.Size]byte
 
 type session struct {
-	login       admin.Login
+	login       httpserver.Login
 	began, used time.Time
 }
 
@@ -48,7 +48,7 @@ func newSessions(cfg Config) *sessions {
 
 // begin opens a session and sets its cookie. At a limit, it ends the session that has been idle longest: one of the
 // same user's, if that user is at the limit.
-func (s *sessions) begin(w http.ResponseWriter, r *http.Request, login admin.Login) {
+func (s *sessions) begin(w http.ResponseWriter, r *http.Request, login httpserver.Login) {
 	secret, now := rand.Text(), time.Now()
 	s.setCookie(w, r, secret, int(sessionLife.Seconds()))
 	s.mu.Lock()
@@ -77,7 +77,7 @@ func (s *sessions) makeRoom(limit int, counts func(*session) bool) {
 }
 
 // find returns the login of a request's session, and counts the session as used.
-func (s *sessions) find(r *http.Request) (admin.Login, bool) {
+func (s *sessions) find(r *http.Request) (httpserver.Login, bool) {
 	keys, now := s.keys(r), time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *sessions) find(r *http.Request) (admin.Login, bool) {
 			return x.login, true
 		}
 	}
-	return admin.Login{}, false
+	return httpserver.Login{}, false
 }
 
 // end closes a request's session, if it has one.

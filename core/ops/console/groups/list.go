@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // listedTopics is how many of a group's topics its row names.
@@ -22,7 +22,7 @@ type groupRow struct {
 	Share       bool
 	Members     int
 	Topics      []string
-	Lag         lag.Lag
+	Lag         grouplag.Lag
 	Known       bool // its coordinator has reported its members and offsets
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
-	"github.com/quorate/quorate/protocol/adminrpc/lag"
+	"github.com/quorate/quorate/protocol/grouplag"
 )
 
 // busyField marks a confirmation that has said that records keep arriving.
@@ -85,10 +85,10 @@ func deleteByID(ctx context.Context, r *frame.Request, t topic) error {
 func (t topic) contents(ctx context.Context, r *frame.Request) string {
 	held := "an unknown number of records"
 	if !t.Partial {
-		offsets := map[adminclient.PartitionID][]lag.Run{}
+		offsets := map[adminclient.PartitionID][]grouplag.Run{}
 		for _, p := range t.Rows {
 			if p.End > p.Start {
-				offsets[adminclient.PartitionID{Topic: t.Name, Partition: p.Partition}] = []lag.Run{{First: p.Start, Last: p.End - 1}}
+				offsets[adminclient.PartitionID{Topic: t.Name, Partition: p.Partition}] = []grouplag.Run{{First: p.Start, Last: p.End - 1}}
 			}
 		}
 		held = records.Count(ctx, r.Kafka, r.Decoder(), offsets).Words(frame.Plural)

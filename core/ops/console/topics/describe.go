@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/adminclient/records"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 )
@@ -51,7 +51,7 @@ func (t topic) silentInSync(seen traffic) (ids []int32) {
 // partition is a row of a topic's page.
 type partition struct {
 	kmsg.MetadataResponseTopicPartition
-	replicationstatus.State
+	logletstatus.State
 	Start, End, Size int64 // -1 if it is not known
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/adminclient"
-	"github.com/quorate/quorate/core/adminclient/replicationstatus"
+	"github.com/quorate/quorate/core/adminclient/logletstatus"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/timeseries"
@@ -20,7 +20,7 @@ type summary struct {
 	Name        string
 	Internal    bool
 	Replicas    int
-	Replication replicationstatus.Topic
+	Replication logletstatus.Topic
 	Size        int64 // of one copy; -1 if it is not known
 	Unsized     bool  // Size lacks some partitions
 	// Unconfirmed counts the partitions with an in-sync replica on a broker that has not answered. Without a majority,

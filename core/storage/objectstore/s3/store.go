@@ -21,7 +21,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/dnsfallback"
 	"github.com/quorate/quorate/core/storage/objectstore"
 )
 
@@ -70,7 +70,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport.DialContext = dialer.Limited(dialTimeout)
+	transport.DialContext = dnsfallback.Limited(dialTimeout)
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	transport.TLSClientConfig.RootCAs = cfg.Authorities
 	return newAt(endpoint, transport, cfg)

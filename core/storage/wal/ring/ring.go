@@ -187,7 +187,7 @@ func (r *Ring) Begin(state []byte) error {
 	for _, f := range r.files {
 		f.sequence = 0
 		// Replay may have read pages that an earlier process failed to sync; commits must not be
-		// written into such pages: see datadir.Rewrite.
+		// written into such pages: see durablefs.Rewrite.
 		if err := f.Forget(0, 0); err != nil {
 			return fmt.Errorf("begin %s: %w", f.name, err)
 		}

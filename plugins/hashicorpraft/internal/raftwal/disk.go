@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/durablefs"
 )
 
 // disk implements types.VFS on the operating system's files.
@@ -30,7 +30,7 @@ func (disk) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	}
 	err = allocate(f, int64(size))
 	if err == nil {
-		err = datadir.Sync(dir)
+		err = durablefs.Sync(dir)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -51,7 +51,7 @@ func (disk) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
 }
 
-// rewriteFile makes a file written by a previous process durable, with its name; see datadir.Rewrite. It
+// rewriteFile makes a file written by a previous process durable, with its name; see durablefs.Rewrite. It
 // ignores a missing file.
 func rewriteFile(dir, name string) error {
 	f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
@@ -63,13 +63,13 @@ func rewriteFile(dir, name string) error {
 	}
 	info, err := f.Stat()
 	if err == nil {
-		err = datadir.Rewrite(datadir.File{File: f}, 0, info.Size())
+		err = durablefs.Rewrite(durablefs.File{File: f}, 0, info.Size())
 	}
 	if err == nil {
 		err = f.Sync()
 	}
 	if err == nil {
-		err = datadir.Sync(dir)
+		err = durablefs.Sync(dir)
 	}
 	return errors.Join(err, f.Close())
 }

@@ -1,8 +1,0 @@
-//go:build !linux || portable
-
-package datadir
-
-import "os"
-
-// ReopenDirect always fails: only Linux gets direct writes.
-func ReopenDirect(*os.File) (direct *os.File, ok bool) { return nil, false }

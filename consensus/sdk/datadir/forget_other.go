@@ -1,8 +1,0 @@
-//go:build !linux || portable
-
-package datadir
-
-import "os"
-
-// Forget does nothing: only Linux is known to keep pages that it has failed to write.
-func Forget(*os.File, int64, int64) error { return nil }
