@@ -11,7 +11,7 @@ FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
 MUTATE  ?= core/cluster/metadata core/cluster/controller core/coordinator/txn core/coordinator/group core/coordinator core/replication/replica/isr core/replication/replica/housekeeping core/replication/replica core/replication/partitiondirs core/storage/log core/storage/log/logfile core/storage/log/filecache core/storage/log/producer core/storage/log/compaction core/storage/wal core/storage/disk core/storage/wal/ring core/replication/loglet core/cluster/backendswitch core/coordinator/share core/ops/impersonation $(DELETING)
 # The parts of identity, tiering, mirror and backup that decide to delete data or to set it aside.
-DELETING = core/cluster/diskadmission:enter.go,fault.go,judge.go,history.go,log_position.go,hello_handler.go,original.go,state.go,file.go \
+DELETING = core/cluster/stalediskguard:enter.go,fault.go,judge.go,history.go,log_position.go,hello_handler.go,original.go,state.go,file.go \
 	core/replication/replica/tiering:sweep.go,purge.go,expire.go,trimmer.go,rights.go,marks.go,keeper.go,turn_off.go,listing.go,put.go,pointer.go,turn.go,ownership.go,objects.go \
 	core/replication/mirror:promote_retention.go,acl_scope.go,older_controller.go core/replication/mirror/source \
 	core/replication/mirror/copier:partition.go,check.go,compaction.go,tombstones.go,anchor.go,batches.go \

@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/checkquorum"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/grayfailure"
 	"github.com/quorate/quorate/core/cluster/interbroker"
@@ -29,13 +28,14 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/cluster/rediscovery"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/kafka/api"
+	"github.com/quorate/quorate/core/kafka/peergreeting"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/kafka/startuphandshake"
 	"github.com/quorate/quorate/core/kafka/telemetry"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
 	"github.com/quorate/quorate/core/ops/httpserver"
@@ -67,7 +67,7 @@ type MetadataLog struct {
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
 	// Identity has admitted the data directory, and holds the cluster listener. Tests may leave it nil.
-	Identity *diskadmission.Keeper
+	Identity *stalediskguard.Keeper
 	// Incarnation names the cluster's founding, or its last recovery or restore. Joining nodes are told it.
 	Incarnation string
 	// Observer is set if the node has no replica. Client must then be a chain without a backend.
@@ -279,7 +279,7 @@ func (b *Broker) buildServers() (err error) {
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		handler := server.Handler(b.apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, startuphandshake.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
+			own.Listen, handler = keeper.Listen, peergreeting.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err

@@ -1,4 +1,4 @@
-// Package kafka holds what speaks Kafka's protocol: the sockets (server, startuphandshake), the handler of each API (api), and the
+// Package kafka holds what speaks Kafka's protocol: the sockets (server, peergreeting), the handler of each API (api), and the
 // metrics that clients push (telemetry).
 //
 // A new Kafka API belongs in package api. A handler checks permissions and translates; the state that it changes

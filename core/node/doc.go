@@ -5,7 +5,7 @@
 //
 //  1. Check the data directory and every address, without writing anything (preflight.go).
 //  2. Lock the data directory and open the admin listener (admin.go).
-//  3. Found, resume, join or rejoin, as package diskadmission decides (join.go), and launch the consensus plugin (launch.go).
+//  3. Found, resume, join or rejoin, as package stalediskguard decides (join.go), and launch the consensus plugin (launch.go).
 //  4. Run the broker.
 //
 // Package backend leads from the config file to a running plugin, for the metadata log and for topics.

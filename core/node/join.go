@@ -9,21 +9,21 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/startupcheck"
 )
 
-// Enter is [diskadmission.Enter] for a caller of RunBroker.
-func (n *Node) Enter(ctx context.Context, dir diskadmission.Directory, local diskadmission.Local) (*diskadmission.Keeper, error) {
-	return diskadmission.Enter(ctx, n.entrant(), dir, local, n.log)
+// Enter is [stalediskguard.Enter] for a caller of RunBroker.
+func (n *Node) Enter(ctx context.Context, dir stalediskguard.Directory, local stalediskguard.Local) (*stalediskguard.Keeper, error) {
+	return stalediskguard.Enter(ctx, n.entrant(), dir, local, n.log)
 }
 
-func (n *Node) entrant() diskadmission.Config {
+func (n *Node) entrant() stalediskguard.Config {
 	cfg := n.broker.Identity()
 	cfg.Join, cfg.TakeOver = n.cfg.Cluster.Join, n.opts.TakeOver
 	if n.opts.FoundedFile != "" {
@@ -36,7 +36,7 @@ func (n *Node) entrant() diskadmission.Config {
 }
 
 // local returns what the data directory says about itself.
-func (n *Node) local(dir *datadir.Dir) (l diskadmission.Local, err error) {
+func (n *Node) local(dir *datadir.Dir) (l stalediskguard.Local, err error) {
 	r, err := datadir.ReplicaOf(dir.Path, Identity(n.cfg))
 	if err != nil {
 		return l, err
@@ -49,7 +49,7 @@ func (n *Node) local(dir *datadir.Dir) (l diskadmission.Local, err error) {
 	if err != nil {
 		return l, err
 	}
-	l = diskadmission.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), LogPosition: datadir.LogPosition{Dir: dir}}
+	l = stalediskguard.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), LogPosition: datadir.LogPosition{Dir: dir}}
 	l.Joining = r.State == datadir.ReplicaAdded || r.State == datadir.ReplicaLearner
 	if l.Observer {
 		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
@@ -66,19 +66,19 @@ func (n *Node) founders() (members []consensus.Member) {
 	return members
 }
 
-// nodeDir records a node's place in its data directory. It implements diskadmission.Directory.
+// nodeDir records a node's place in its data directory. It implements stalediskguard.Directory.
 type nodeDir struct {
 	*participant
 	node    int32
 	members []consensus.Member // of the log that the node has just been admitted to
 }
 
-// Found implements diskadmission.Directory.
+// Found implements stalediskguard.Directory.
 func (d *nodeDir) Found(incarnation string) error {
 	return d.dir.SetNewReplica(datadir.Replica{ID: uint64(d.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
 }
 
-// CanRun implements diskadmission.Directory.
+// CanRun implements stalediskguard.Directory.
 func (d *nodeDir) CanRun(ctx context.Context, g observer.Generation) error { return d.canJoin(ctx, g) }
 
 // addressFor returns where a new replica of g would be reached. CanRun reports the errors.
@@ -86,7 +86,7 @@ func (d *nodeDir) addressFor(g observer.Generation) string {
 	return d.backends.AddressFor(chainGeneration(g))
 }
 
-// Join implements diskadmission.Directory.
+// Join implements stalediskguard.Directory.
 func (d *nodeDir) Join(a membership.Admission) error {
 	d.keepCommitted() // the new replica cannot open the loglets of the former one
 	kept, err := d.dir.SetAsideLogs()

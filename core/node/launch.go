@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -39,7 +39,7 @@ func (n *Node) takePart(ctx context.Context, p *participant) error {
 	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, p.dir.LogDirInUse, p.dir.CanSetAsideLogs
 	self.ReplicaAddresses = p.backends.ReplicaAddresses()
 	n.broker.Admin.Starting("looking for this node in the cluster")
-	keeper, err := diskadmission.Enter(ctx, self, place, local, n.log)
+	keeper, err := stalediskguard.Enter(ctx, self, place, local, n.log)
 	if err != nil {
 		return startupcheck.Misconfigured(err)
 	}
@@ -48,12 +48,12 @@ func (n *Node) takePart(ctx context.Context, p *participant) error {
 	log, replica, err := n.launch(ctx, p, keeper, place.members)
 	cause := err
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
-		cause = fmt.Errorf("%w: %w", diskadmission.ErrLogUnreadable, err)
+		cause = fmt.Errorf("%w: %w", stalediskguard.ErrLogUnreadable, err)
 	}
 	if err == nil {
 		err = n.serve(ctx, p, keeper, log, replica)
 		if errors.Is(err, consensus.ErrAheadOfLog) && log.Describe().OnStore() { // a plugin that restarted has found it
-			err = diskadmission.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
+			err = stalediskguard.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
 		}
 		cause = err
 	}
@@ -78,7 +78,7 @@ func explainRemoval(removed error, dir *datadir.Dir) error {
 
 // launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
 // admitted to. The caller must run the log that it returns.
-func (n *Node) launch(ctx context.Context, p *participant, keeper *diskadmission.Keeper, members []consensus.Member) (*backendswitch.Log, datadir.Replica, error) {
+func (n *Node) launch(ctx context.Context, p *participant, keeper *stalediskguard.Keeper, members []consensus.Member) (*backendswitch.Log, datadir.Replica, error) {
 	replica, err := datadir.ReplicaOf(p.dir.Path, Identity(n.cfg))
 	if err != nil {
 		return nil, replica, startupcheck.Misconfigured(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/inprocesshooks"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/plugins/etcdraft"
@@ -68,7 +68,7 @@ func (r *run) serve(ctx context.Context, cfg configs.Config, opts node.Options, 
 			err = n.Run(ctx)
 		}
 		r.serving.Store(false)
-		again, ok := errors.AsType[*diskadmission.RestartError](err)
+		again, ok := errors.AsType[*stalediskguard.RestartError](err)
 		if !ok {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -87,22 +87,22 @@ func readPathArguments(placeholders, args []string) (err error) {
 
 // OutputFile checks the file that a command will write. It also returns where the command prints its other output: to
 // standard error if the file is standard output.
-func OutputFile(cmd *cobra.Command, path string, access atomicfile.Access) (*atomicfile.File, io.Writer, error) {
+func OutputFile(cmd *cobra.Command, path string, access outputfile.Access) (*outputfile.File, io.Writer, error) {
 	stdout := cmd.OutOrStdout()
-	file, err := atomicfile.Prepare(path, access, stdout)
+	file, err := outputfile.Prepare(path, access, stdout)
 	if remotePath.MatchString(path) {
 		Warnf(cmd, "%s is taken as a file on this machine; to send the output elsewhere, write it to - and use a pipe", path)
 	}
 	if err != nil || !file.IsStdout() {
 		return file, stdout, err
 	}
-	if f, ok := stdout.(*os.File); ok && access == atomicfile.Secret && isatty.IsTerminal(f.Fd()) {
+	if f, ok := stdout.(*os.File); ok && access == outputfile.Secret && isatty.IsTerminal(f.Fd()) {
 		return nil, nil, Usagef("the output is secret and not text, so it is not written to a terminal: redirect it, or name a file")
 	}
-	if access == atomicfile.Secret && isShared(stdout, cmd.ErrOrStderr()) {
+	if access == outputfile.Secret && isShared(stdout, cmd.ErrOrStderr()) {
 		return nil, nil, Usagef("standard error goes to the same place as the output, so messages would damage it: remove 2>&1, or name a file")
 	}
-	if access == atomicfile.Secret {
+	if access == outputfile.Secret {
 		if err := closeToOthers(stdout); err != nil {
 			Warnf(cmd, "other users may read the file that standard output goes to: %v", err)
 		}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -19,7 +19,7 @@ func nodeError(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EIO):
 		return cli.Exit(consensus.ExitStorage, err) // these can pass, even if they have kept the node from starting
-	case misconfigured, membership.Excluded(err), errors.Is(err, diskadmission.ErrRefused), isNewer(err), errors.Is(err, wal.ErrDamaged):
+	case misconfigured, membership.Excluded(err), errors.Is(err, stalediskguard.ErrRefused), isNewer(err), errors.Is(err, wal.ErrDamaged):
 		return cli.Exit(consensus.ExitConfig, err) // a restart would fail the same way
 	case errors.Is(err, wal.ErrFailed), diskFailed(err):
 		return cli.Exit(consensus.ExitStorage, err) // regardless of which component hit it

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -136,7 +136,7 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 		if n, err = node.New(cfg, opts, log); err == nil {
 			err = runNode(ctx, n, src, log)
 		}
-		again, ok := errors.AsType[*diskadmission.RestartError](err)
+		again, ok := errors.AsType[*stalediskguard.RestartError](err)
 		if !ok {
 			return nodeError(err)
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/cmd/lab/netdelay"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -202,14 +202,14 @@ func printComparison(w io.Writer, r *Result, form string) error {
 }
 
 // reportFile checks the file of --html, if there is one, and returns where the other output goes.
-func reportFile(cmd *cobra.Command, path string) (*atomicfile.File, io.Writer, error) {
+func reportFile(cmd *cobra.Command, path string) (*outputfile.File, io.Writer, error) {
 	if path == "" {
 		return nil, cmd.OutOrStdout(), nil
 	}
-	return cli.OutputFile(cmd, path, atomicfile.Public)
+	return cli.OutputFile(cmd, path, outputfile.Public)
 }
 
-func writeReport(ctx context.Context, r *Result, file *atomicfile.File) error {
+func writeReport(ctx context.Context, r *Result, file *outputfile.File) error {
 	var page strings.Builder
 	if err := r.PrintHTML(&page); err != nil {
 		return err

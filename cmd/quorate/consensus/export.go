@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 func newExport() *cobra.Command {
@@ -34,7 +34,7 @@ backends must have ended. Observers have nothing to export.`,
 		if err != nil {
 			return err
 		}
-		export, messages, err := cli.OutputFile(cmd, file, atomicfile.Secret)
+		export, messages, err := cli.OutputFile(cmd, file, outputfile.Secret)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/adminhttp"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
@@ -34,7 +34,7 @@ FILE may be a pipe, or - for standard output. Nothing is written unless the snap
 	out.Register(cmd)
 	cmd.Flags().BoolVar(&local, "local", false, "save the node's local copy, even if the metadata log has no leader")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		file, messages, err := cli.OutputFile(cmd, args[0], atomicfile.Secret)
+		file, messages, err := cli.OutputFile(cmd, args[0], outputfile.Secret)
 		if err != nil {
 			return err
 		}

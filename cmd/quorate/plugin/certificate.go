@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus/consensustest/conformance"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // certificateIn returns the file that `plugin verify --certificate path` writes: path itself,
@@ -26,7 +26,7 @@ func writeCertificate(cmd *cobra.Command, path string, c conformance.Certificate
 	if err != nil {
 		return err
 	}
-	file, _, err := cli.OutputFile(cmd, path, atomicfile.Public)
+	file, _, err := cli.OutputFile(cmd, path, outputfile.Public)
 	if err != nil {
 		return err
 	}

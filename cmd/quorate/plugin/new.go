@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // project is a plugin that is about to be written. Templates use the exported fields.
@@ -185,5 +185,5 @@ func (p *project) render(patterns ...string) error {
 }
 
 func (p *project) write() error {
-	return atomicfile.NewDirectory(p.dir, atomicfile.Public, p.files.entries())
+	return outputfile.NewDirectory(p.dir, outputfile.Public, p.files.entries())
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // files holds the contents of files by slash-separated path.
@@ -29,10 +29,10 @@ func readTree(source fs.FS, folder string) (files, error) {
 func (f files) names() []string { return slices.Sorted(maps.Keys(f)) }
 
 // entries puts the checksums last, so that an interrupted update can be repeated.
-func (f files) entries() []atomicfile.Entry {
-	var sources, last []atomicfile.Entry
+func (f files) entries() []outputfile.Entry {
+	var sources, last []outputfile.Entry
 	for _, name := range f.names() {
-		e := atomicfile.Entry{Name: name, Content: []byte(f[name]), Executable: strings.HasPrefix(f[name], "#!/")}
+		e := outputfile.Entry{Name: name, Content: []byte(f[name]), Executable: strings.HasPrefix(f[name], "#!/")}
 		if name == sumsFile {
 			last = append(last, e)
 		} else {

@@ -11,13 +11,13 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/plugincatalog"
-	"github.com/quorate/quorate/cmd/internal/pluginwatch"
+	"github.com/quorate/quorate/cmd/internal/plugindevserver"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
 )
 
 func newRun() *cobra.Command {
-	cfg := pluginwatch.Config{Command: os.Args[0]}
+	cfg := plugindevserver.Config{Command: os.Args[0]}
 	var flags plugincatalog.Flags
 	cmd := &cobra.Command{
 		Use:   "run DIR",
@@ -54,7 +54,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		}
 		cfg.Plugin = lab.Section{Args: launch.Args, Env: launch.Env, Options: launch.Options}
 		cfg.StartTimeout = launch.StartTimeout
-		cfg.Describe = func(ctx context.Context, path string) (pluginwatch.Described, error) {
+		cfg.Describe = func(ctx context.Context, path string) (plugindevserver.Described, error) {
 			return describeBuilt(ctx, launch, path)
 		}
 		self, err := os.Executable()
@@ -64,15 +64,15 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		cfg.Dir, cfg.Quorate, cfg.Out = args[0], self, cmd.OutOrStdout()
 		ctx, stop := cli.UntilHangup(cmd.Context())
 		defer stop()
-		return pluginwatch.Run(ctx, cfg)
+		return plugindevserver.Run(ctx, cfg)
 	}
 	return cmd
 }
 
-func describeBuilt(ctx context.Context, launch plugincatalog.Launch, path string) (pluginwatch.Described, error) {
+func describeBuilt(ctx context.Context, launch plugincatalog.Launch, path string) (plugindevserver.Described, error) {
 	launch.Backend = path
 	d, err := plugincatalog.Describe(ctx, launch)
-	return pluginwatch.Described{
+	return plugindevserver.Described{
 		Name: d.Name, Version: d.Version, MaxMembers: d.Limits.Members, Topics: d.UnfitForTopics == "",
 		OnStore: slices.Contains(d.Capabilities, consensus.CapExternalStore.String()),
 	}, cmp.Or(err, d.Refusal)

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 func newUpdateSDK() *cobra.Command {
@@ -71,7 +71,7 @@ func updateSDK(dir, version string, force bool) (report string, err error) {
 	case len(u.changed) == 0 && len(u.obsolete) == 0:
 		return fmt.Sprintf("%s is already from quorate %s.\n", folder, version), nil
 	}
-	if err := atomicfile.Update(root, atomicfile.Public, u.changed.entries(), u.obsolete); err != nil {
+	if err := outputfile.Update(root, outputfile.Public, u.changed.entries(), u.obsolete); err != nil {
 		return "", fmt.Errorf("update %s: %w", folder, err)
 	}
 	report = fmt.Sprintf("%s was from %s, and is now from quorate %s.", folder, cli.Printable(u.from), version)

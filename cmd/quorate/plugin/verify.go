@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/conformance"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/jsonlines"
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // verification holds the options of `plugin verify`.
@@ -141,7 +141,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	v.options.Repeat = func(c conformance.Case) string { return v.repeat(flags, c) }
 	out := cmd.OutOrStdout()
 	if v.certificate != "" { // fail now rather than after the cases; only they reveal the backend's own name
-		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), atomicfile.Public); err != nil {
+		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), outputfile.Public); err != nil {
 			return fmt.Errorf("--certificate: %w", err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // Files holds the content of files by relative path.
@@ -24,12 +24,12 @@ func (f Files) add(folder string, files Files) {
 
 // Write writes the files to a new or empty directory. Only their owner can read them.
 func (f Files) Write(dir string) error {
-	var entries []atomicfile.Entry
+	var entries []outputfile.Entry
 	for _, name := range f.Names() {
-		entries = append(entries, atomicfile.Entry{Name: name, Content: f[name]})
+		entries = append(entries, outputfile.Entry{Name: name, Content: f[name]})
 	}
-	err := atomicfile.NewDirectory(dir, atomicfile.Secret, entries)
-	if errors.Is(err, atomicfile.ErrNotEmpty) {
+	err := outputfile.NewDirectory(dir, outputfile.Secret, entries)
+	if errors.Is(err, outputfile.ErrNotEmpty) {
 		return fmt.Errorf("%s is not empty; choose a new directory, so that no key is overwritten", dir)
 	}
 	return err

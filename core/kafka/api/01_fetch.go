@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -97,7 +97,7 @@ func (a *fetchAPI) fetch(ctx context.Context, s *Session, req *protocol.FetchReq
 	f.examines = a.self.isLost() && !a.self.dismisses(s)
 	if kind == Cluster {
 		f.reader = &replica.Follower{ID: req.ReplicaID, Epoch: req.ReplicaEpoch}
-		a.replicas.HearSpace(req.ReplicaID, diskquota.Level(req.Space))
+		a.replicas.HearSpace(req.ReplicaID, minfreespace.Level(req.Space))
 	} else {
 		f.nearby = a.nearby(img, req.Rack, listener)
 	}

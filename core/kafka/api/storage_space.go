@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol/adminrpc"
 )
 
@@ -13,7 +13,7 @@ const namedTopics = 3
 
 func (a *storageAPI) spaceOf(c access) adminrpc.Space {
 	r := a.replicas.Space()
-	s := adminrpc.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= diskquota.Full, Resume: r.Resume}
+	s := adminrpc.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= minfreespace.Full, Resume: r.Resume}
 	if r.Limited {
 		s.Limit = r.Policy.Limit
 	}

@@ -22,7 +22,7 @@ import (
 // Metadata launches the backends of a node's metadata log, and keeps their directories. It implements backendswitch.Node.
 type Metadata struct {
 	Launcher
-	// Moving is [diskadmission.Keeper.Moving], or nil. Set it before the first launch.
+	// Moving is [stalediskguard.Keeper.Moving], or nil. Set it before the first launch.
 	Moving func(generation uint64) (all, absent []consensus.Member)
 
 	processes processes

@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
 // First is what sets the launch of a node's first backend apart from later ones.
 type First struct {
 	// Applied is how far the node has applied the log. A store that has less has gone back.
-	Applied diskadmission.Applied
+	Applied stalediskguard.Applied
 	// Progress is told what the start is waiting for.
 	Progress func(string)
 	// InProcess, if set, runs in this process and without supervision, if it is the backend of the log.

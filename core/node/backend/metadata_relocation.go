@@ -31,7 +31,7 @@ func (md *Metadata) relocationOf(g backendswitch.Generation, mode consensus.Open
 	return relocation{members: members, configured: md.Config.Current().Consensus.Peers, exact: g.Number == 0, nowhere: new(atomic.Int64)}
 }
 
-// ReplicaAddresses returns diskadmission.Config.ReplicaAddresses. The launch of a generation reports the errors.
+// ReplicaAddresses returns stalediskguard.Config.ReplicaAddresses. The launch of a generation reports the errors.
 func (md *Metadata) ReplicaAddresses() map[uint64]string {
 	r, err := md.resolver(md.Config.Current())
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/adminclient/diagnosis"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 )
 
@@ -40,7 +40,7 @@ func WithWayOut(err error, spec host.Spec, onStore bool) error {
 // ProbeStore fails if the log in a backend's store lacks entries that this node has applied. It opens the log as a replica
 // that joins, because one that recovers may take the lead and append. Those entries would replace the lost ones, and
 // nodes that still run would follow a second history.
-func ProbeStore(ctx context.Context, spec host.Spec, g backendswitch.Generation, applied diskadmission.Applied, log *slog.Logger) error {
+func ProbeStore(ctx context.Context, spec host.Spec, g backendswitch.Generation, applied stalediskguard.Applied, log *slog.Logger) error {
 	if applied.Index == 0 {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 // logPositionFile is the broker's only file in the directory of a metadata log.
 const logPositionFile = ".quorate-stamp"
 
-// LogPosition implements diskadmission.LogPosition for the current generation of the metadata log.
+// LogPosition implements stalediskguard.LogPosition for the current generation of the metadata log.
 type LogPosition struct{ Dir *Dir }
 
 // Read returns 0 after any error. The backend reports a directory that cannot be read.

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // others are the bits of a mode that apply to users outside the file's group.
@@ -207,7 +207,7 @@ func isOfFileSystem(name string) bool { return name == "lost+found" || name == "
 
 func isOpen(info fs.FileInfo) bool { return info.Mode()&others != 0 }
 
-func isMine(info fs.FileInfo) bool { return atomicfile.OwnerOf(info).User == os.Geteuid() }
+func isMine(info fs.FileInfo) bool { return outputfile.OwnerOf(info).User == os.Geteuid() }
 
 // servesOthers reports whether another user may be using a file or directory.
 func servesOthers(path string) bool {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/core/node/atomicfile"
+	"github.com/quorate/quorate/core/node/outputfile"
 )
 
 // CheckUser fails unless this process has the user that the node runs as. Offline commands call it first, because the
@@ -49,20 +49,20 @@ func isServiceAccount(id int) bool { return id < 1000 || id == 65534 }
 
 // otherUser returns the user that a data directory is meant for, whether a node has used it, and whether that is another
 // user than this process has. A directory that cannot be examined is left to the step that opens it.
-func otherUser(path string) (owner atomicfile.Owner, used, other bool) {
+func otherUser(path string) (owner outputfile.Owner, used, other bool) {
 	top, err := os.Stat(path)
 	if err != nil || !top.IsDir() || isGroupVolume(top) {
 		return owner, false, false
 	}
-	owner = atomicfile.OwnerOf(top)
+	owner = outputfile.OwnerOf(top)
 	meta, err := os.Stat(filepath.Join(path, metaFile))
 	if err == nil {
-		owner = atomicfile.OwnerOf(meta)
+		owner = outputfile.OwnerOf(meta)
 	}
 	if used = !errors.Is(err, fs.ErrNotExist); !used && os.Geteuid() != 0 {
 		return owner, false, false // the permissions decide
 	}
-	if run, err := os.Lstat(filepath.Join(path, "run")); err == nil && atomicfile.OwnerOf(run).User == os.Geteuid() {
+	if run, err := os.Lstat(filepath.Join(path, "run")); err == nil && outputfile.OwnerOf(run).User == os.Geteuid() {
 		return owner, used, false // the node last ran as this user
 	}
 	return owner, used, owner.User != os.Geteuid() && !createsFilesOf(path, owner)
@@ -73,11 +73,11 @@ func otherUser(path string) (owner atomicfile.Owner, used, other bool) {
 func isGroupVolume(dir fs.FileInfo) bool {
 	const opened = fs.ModeSetgid | 0o070
 	groups, err := os.Getgroups()
-	return err == nil && dir.Mode()&opened == opened && slices.Contains(append(groups, os.Getegid()), atomicfile.OwnerOf(dir).Group)
+	return err == nil && dir.Mode()&opened == opened && slices.Contains(append(groups, os.Getegid()), outputfile.OwnerOf(dir).Group)
 }
 
 // createsFilesOf reports whether new files get this owner anyway, as on network file systems that map users.
-func createsFilesOf(dir string, owner atomicfile.Owner) bool {
+func createsFilesOf(dir string, owner outputfile.Owner) bool {
 	probe, err := os.CreateTemp(dir, ".probe.*")
 	if err != nil {
 		return false
@@ -85,12 +85,12 @@ func createsFilesOf(dir string, owner atomicfile.Owner) bool {
 	defer os.Remove(probe.Name())
 	defer probe.Close()
 	info, err := probe.Stat()
-	return err == nil && atomicfile.OwnerOf(info).User == owner.User
+	return err == nil && outputfile.OwnerOf(info).User == owner.User
 }
 
-func wrongUser(path string, owner atomicfile.Owner) error {
+func wrongUser(path string, owner outputfile.Owner) error {
 	return fmt.Errorf("data directory %s belongs to %s, but this process runs as %s; nothing was changed: run it as the owner (sudo -u '#%d'), or, if the node is to run as this user from now on, run chown -R %d on the directory",
-		path, owner, atomicfile.Owner{User: os.Geteuid()}, owner.User, os.Geteuid())
+		path, owner, outputfile.Owner{User: os.Geteuid()}, owner.User, os.Geteuid())
 }
 
 // createLockForOwner creates a missing lock file as the owner of the data, so that the superuser leaves none of its own.
@@ -108,5 +108,5 @@ func createLockForOwner(path string) error {
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(atomicfile.Give(lock, meta), lock.Close())
+	return errors.Join(outputfile.Give(lock, meta), lock.Close())
 }

@@ -5,21 +5,21 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/atomicfile"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/outputfile"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 )
 
 // Export writes the committed metadata to a file. A majority of the nodes must do this at the same time.
 // It calls done with a summary of the metadata as soon as the file is written, and then lingers.
 // Like a start of the node, it refuses a log that is missing or has gone back.
-func (o Runner) Export(ctx context.Context, cfg configs.Config, file *atomicfile.File, done func(inventory string)) error {
+func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outputfile.File, done func(inventory string)) error {
 	n, err := o.inspect(ctx, cfg)
 	if err != nil {
 		return refused(err)
@@ -78,7 +78,7 @@ func (n stopped) checkExportable(dir *datadir.Dir) error {
 	if next := n.logs.Next; next != nil { // the other nodes may have left this log
 		return switchError(id, n.logs.Current.Backend, next.Backend)
 	}
-	moved, err := diskadmission.HasMoved(dir.Path, n.cfg.Cluster.Advertise)
+	moved, err := stalediskguard.HasMoved(dir.Path, n.cfg.Cluster.Advertise)
 	if err != nil {
 		return err
 	}
@@ -97,5 +97,5 @@ func (n stopped) checkExportable(dir *datadir.Dir) error {
 		return err
 	}
 	local.LogPosition = datadir.LogPosition{Dir: dir}
-	return diskadmission.CheckStoppedLog(dir.Path, local)
+	return stalediskguard.CheckStoppedLog(dir.Path, local)
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/corruptioncheck"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -26,7 +26,7 @@ type present struct {
 	copied   time.Time // zero unless the image comes from the copy
 
 	changed time.Time // when the copy was written, if there is one
-	applied diskadmission.Applied
+	applied stalediskguard.Applied
 	halted  bool // the log has been stopped, because its replicas differ
 
 	logErr, copyErr error // why each cannot be used

@@ -13,9 +13,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
@@ -182,7 +182,7 @@ func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
 
 // discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
 func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]partitiondirs.Copy) ([]int32, error) {
-	nodes, err := diskadmission.LastMembers(cfg.Node.DataDir)
+	nodes, err := stalediskguard.LastMembers(cfg.Node.DataDir)
 	if len(nodes) == 0 {
 		nodes = membership.Founders(cfg.Cluster.Peers)
 	}

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
@@ -339,7 +339,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 		}
 		logs.Filter = filter
 		logs.Patience = minPluginPatience + r.Timeout/4
-		moved, err := diskadmission.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
+		moved, err := stalediskguard.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
 			return nil, err
 		}

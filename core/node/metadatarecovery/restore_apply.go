@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/atomicfile"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
+	"github.com/quorate/quorate/core/node/outputfile"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 	"github.com/quorate/quorate/core/node/snapshotfile"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
@@ -72,7 +72,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 }
 
 func saveExport(ctx context.Context, path string, img *metadata.Image) error {
-	file, err := atomicfile.Prepare(path, atomicfile.Secret, nil)
+	file, err := outputfile.Prepare(path, outputfile.Secret, nil)
 	if err != nil {
 		return err
 	}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/recoverysnapshot"
 )
@@ -70,7 +70,7 @@ func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f 
 
 // explainLaunch classifies the error of a backend that was launched to check its log.
 func explainLaunch(err error) error {
-	if errors.Is(err, diskadmission.ErrRefused) {
+	if errors.Is(err, stalediskguard.ErrRefused) {
 		return refused(err)
 	}
 	return backend.Explain(err)

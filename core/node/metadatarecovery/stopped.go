@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/humanize"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
@@ -80,19 +80,19 @@ func (n stopped) defined(ctx context.Context) (stopped, error) {
 	return n, nil
 }
 
-// local describes a member's data directory to package diskadmission.
-func (n stopped) local() (diskadmission.Local, error) {
+// local describes a member's data directory to package stalediskguard.
+func (n stopped) local() (stalediskguard.Local, error) {
 	incarnation, err := datadir.IncarnationOf(n.cfg.Node.DataDir, "")
-	return diskadmission.Local{Replica: n.replica.ID, Incarnation: incarnation, Backend: n.logs.Current.Backend}, err
+	return stalediskguard.Local{Replica: n.replica.ID, Incarnation: incarnation, Backend: n.logs.Current.Backend}, err
 }
 
 // applied returns how far a member has applied its metadata log.
-func (n stopped) applied() (diskadmission.Applied, error) {
+func (n stopped) applied() (stalediskguard.Applied, error) {
 	local, err := n.local()
 	if err != nil {
-		return diskadmission.Applied{}, err
+		return stalediskguard.Applied{}, err
 	}
-	return diskadmission.AppliedIn(disk.OS{}, n.cfg.Node.DataDir, local)
+	return stalediskguard.AppliedIn(disk.OS{}, n.cfg.Node.DataDir, local)
 }
 
 func switchError(id int32, from, to string) error {

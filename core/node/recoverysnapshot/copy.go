@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/snapshotfile"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // ErrOtherIncarnation is returned by Read for a copy that a recovery or restore has made obsolete.
@@ -37,7 +37,7 @@ func Read(dataDir string) (Copy, error) {
 	if err != nil {
 		return Copy{}, err
 	}
-	r, err := archiveformat.NewReader(bytes.NewReader(content))
+	r, err := snapshotformat.NewReader(bytes.NewReader(content))
 	if err != nil {
 		return Copy{}, fmt.Errorf("%s: %w", file, err)
 	}
@@ -50,12 +50,12 @@ func Read(dataDir string) (Copy, error) {
 
 // Encode returns the content of the copy for a data directory that belongs to owner.
 func Encode(owner datadir.Identity, img *metadata.Image) ([]byte, error) {
-	header := archiveformat.Header{
+	header := snapshotformat.Header{
 		Cluster: img.ClusterID, Incarnation: owner.Incarnation, Backend: owner.Backend, Node: owner.NodeID,
-		Index: img.Index, Term: img.Term, Members: []archiveformat.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
+		Index: img.Index, Term: img.Term, Members: []snapshotformat.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
 	}
 	var content bytes.Buffer
-	err := archiveformat.Write(&content, header, img.WriteSnapshot)
+	err := snapshotformat.Write(&content, header, img.WriteSnapshot)
 	return content.Bytes(), err
 }
 

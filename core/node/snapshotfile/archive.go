@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // Summary describes an archive and its contents.
 type Summary struct {
-	archiveformat.Header
+	snapshotformat.Header
 	File    string         `json:"file"`
 	Bytes   int64          `json:"bytes"` // size of the content
 	SHA256  string         `json:"sha256"`
@@ -22,7 +22,7 @@ type Summary struct {
 }
 
 // ReadArchive reads and decodes a whole archive.
-func ReadArchive(file string) (*archiveformat.Reader, *metadata.Image, error) {
+func ReadArchive(file string) (*snapshotformat.Reader, *metadata.Image, error) {
 	in, err := open(file)
 	if err != nil {
 		return nil, nil, err
@@ -31,8 +31,8 @@ func ReadArchive(file string) (*archiveformat.Reader, *metadata.Image, error) {
 	return decodeArchive(file, in)
 }
 
-func decodeArchive(file string, in io.Reader) (*archiveformat.Reader, *metadata.Image, error) {
-	r, err := archiveformat.NewReader(in)
+func decodeArchive(file string, in io.Reader) (*snapshotformat.Reader, *metadata.Image, error) {
+	r, err := snapshotformat.NewReader(in)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file, err)
 	}

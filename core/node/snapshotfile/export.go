@@ -12,12 +12,12 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/node/atomicfile"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/node/outputfile"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // WriteExport writes an image as an export.
-func WriteExport(ctx context.Context, file *atomicfile.File, img *metadata.Image) error {
+func WriteExport(ctx context.Context, file *outputfile.File, img *metadata.Image) error {
 	var content bytes.Buffer
 	if err := img.WriteSnapshot(&content); err != nil {
 		return err
@@ -44,7 +44,7 @@ func DecodeExport(file string, content []byte, cluster string) (*metadata.Image,
 func decodeExport(file string, in *bufio.Reader, cluster string) (*metadata.Image, []byte, error) {
 	snapshot, archived := io.Reader(in), isArchive(in)
 	if archived { // written by snapshot save
-		r, err := archiveformat.NewReader(in)
+		r, err := snapshotformat.NewReader(in)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)
 		}

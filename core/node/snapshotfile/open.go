@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -42,7 +42,7 @@ func open(file string) (source, error) {
 // commonMagic is how both an export and an archive begin.
 const commonMagic = "QUO"
 
-func isArchive(in *bufio.Reader) bool { return beginsWith(in, archiveformat.Magic) }
+func isArchive(in *bufio.Reader) bool { return beginsWith(in, snapshotformat.Magic) }
 
 func beginsWith(in *bufio.Reader, magic string) bool {
 	first, _ := in.Peek(len(magic)) // the decoder reports a file that is too short

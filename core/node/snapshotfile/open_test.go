@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -26,7 +26,7 @@ var readers = map[string]func(file string) error{
 func emptyArchive(t *testing.T) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	must.NoError(t, archiveformat.Write(&b, archiveformat.Header{Format: metadata.SnapshotFormat}, metadata.Empty().WriteSnapshot))
+	must.NoError(t, snapshotformat.Write(&b, snapshotformat.Header{Format: metadata.SnapshotFormat}, metadata.Empty().WriteSnapshot))
 	return b.Bytes()
 }
 
@@ -38,7 +38,7 @@ func TestHugeFiles(t *testing.T) {
 	}{
 		"zeros":                       {"", 8 << 30, "damaged"},
 		"another format":              {"\x1f\x8b", maxFileBytes, "damaged"},
-		"an archive above the limit":  {archiveformat.Magic, maxFileBytes + 1, "larger than 1 GiB"},
+		"an archive above the limit":  {snapshotformat.Magic, maxFileBytes + 1, "larger than 1 GiB"},
 		"an export above the limit":   {"QUOMETA\x02", 8 << 30, "larger than 1 GiB"},
 		"an archive with a long tail": {string(emptyArchive(t)), maxFileBytes, "trailing data"},
 	} {

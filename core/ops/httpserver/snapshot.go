@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // snapshotWait bounds the wait for an image that includes every acknowledged change.
@@ -56,7 +56,7 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images L
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if err := archiveformat.Write(w, c.archiveHeader(img, configuration(members)), img.WriteSnapshot); err != nil {
+	if err := snapshotformat.Write(w, c.archiveHeader(img, configuration(members)), img.WriteSnapshot); err != nil {
 		c.log.Warn("snapshot transfer was interrupted", "remote", r.RemoteAddr, "index", img.Index, "error", err)
 	}
 }
@@ -70,13 +70,13 @@ func (c *consensusAPI) caughtUp(ctx context.Context, images Loader) error {
 	return images.AwaitIndex(ctx, index)
 }
 
-func (c *consensusAPI) archiveHeader(img *metadata.Image, config Configuration) archiveformat.Header {
-	h := archiveformat.Header{
+func (c *consensusAPI) archiveHeader(img *metadata.Image, config Configuration) snapshotformat.Header {
+	h := snapshotformat.Header{
 		Cluster: img.ClusterID, Backend: c.client.Describe().Backend, Node: c.node, Index: img.Index, Term: img.Term,
-		ConfigIndex: config.Index, Members: []archiveformat.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
+		ConfigIndex: config.Index, Members: []snapshotformat.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
 	}
 	for _, m := range config.Members {
-		h.Members = append(h.Members, archiveformat.Member(m))
+		h.Members = append(h.Members, snapshotformat.Member(m))
 	}
 	return h
 }

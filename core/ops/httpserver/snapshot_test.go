@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // applied is a node that has applied an image, or never catches up.
@@ -54,7 +54,7 @@ func TestSnapshot(t *testing.T) {
 			path += "?local=true" // needs no quorum
 		}
 		w := get(client, applied{img: img}, path)
-		r, err := archiveformat.NewReader(w.Body)
+		r, err := snapshotformat.NewReader(w.Body)
 		if err != nil {
 			t.Fatalf("%d %v", w.Code, err)
 		}

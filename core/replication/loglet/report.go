@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logchecksum"
 	"github.com/quorate/quorate/core/cluster/logletreport"
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 )
 
 // Controller passes reports to the active controller. After an error, a report may still take effect.
@@ -52,8 +52,8 @@ type Progress struct {
 	// SlowSync is the longest recent sync of the member's backend.
 	SlowSync time.Duration `json:"slow_sync,omitempty"`
 	// Space is the level of the member's disk, which has Room for this many bytes after Bytes.
-	Space diskquota.Level `json:"space,omitempty"`
-	Room  int64           `json:"room,omitempty"`
+	Space minfreespace.Level `json:"space,omitempty"`
+	Room  int64              `json:"room,omitempty"`
 	// Starts holds, by slot, the log starts before which the member has recently turned consumers away.
 	Starts map[uint32]int64 `json:"starts,omitempty"`
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 )
 
 // A member cannot decline entries, and its backend takes space in large steps. A loglet therefore ends as soon as a member's
@@ -19,8 +19,8 @@ const minRoom = 64 << 10
 
 // Space is what this broker knows about its own disk and those of its peers.
 type Space struct {
-	Gauge *diskquota.Gauge
-	Peers *diskquota.Peers
+	Gauge *minfreespace.Gauge
+	Peers *minfreespace.Peers
 }
 
 // UseSpace keeps loglets from filling their members' disks. Call it before the first image.
@@ -35,9 +35,9 @@ type memberSpace struct {
 }
 
 // report returns Progress.Space and Progress.Room. Half of the room is left to topics on in-sync replicas.
-func (s *memberSpace) report() (level diskquota.Level, room int64) {
+func (s *memberSpace) report() (level minfreespace.Level, room int64) {
 	if s == nil {
-		return diskquota.Ample, 0
+		return minfreespace.Ample, 0
 	}
 	return s.Gauge.Level(), max(minRoom, s.Gauge.Room()/2/int64(max(1, s.members())))
 }
@@ -60,7 +60,7 @@ func (r *roster) whyNoRoom() string {
 	defer r.mu.Unlock()
 	for _, p := range r.members {
 		switch {
-		case p.reported && p.Space >= diskquota.Low:
+		case p.reported && p.Space >= minfreespace.Low:
 			return fmt.Sprintf("the disk of broker %d is low on space", p.Broker)
 		case !p.inSync && r.overdrawn(p):
 			return fmt.Sprintf("broker %d is further behind than its disk has room for", p.Broker)

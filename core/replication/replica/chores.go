@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
-	"github.com/quorate/quorate/core/storage/diskquota"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 )
 
 // logOwner makes a Partition the housekeeping.Owner of its log. Every replica has its own chores, whether
@@ -51,7 +51,7 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	}
 	s, mark := l.settings, o.highWatermark.Load()
 	level, ratio := o.host.space.own.Level(), s.minDirtyRatio
-	if level >= diskquota.Low { // refused producers could never reach the ratio
+	if level >= minfreespace.Low { // refused producers could never reach the ratio
 		ratio = 0
 	}
 	upTo := l.via.Compactable()
@@ -59,7 +59,7 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	return log.CleanPolicy{
 		UpTo:              upTo,
 		MinDirtyRatio:     ratio,
-		Urgent:            level >= diskquota.Full && level < diskquota.Exhausted, // a roll that finds no space stops the node
+		Urgent:            level >= minfreespace.Full && level < minfreespace.Exhausted, // a roll that finds no space stops the node
 		MinLag:            s.minCompactionLag,
 		MaxLag:            s.maxCompactionLag,
 		DeleteRetention:   s.deleteRetention,

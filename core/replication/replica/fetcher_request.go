@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus/sdk/monotonic"
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -34,7 +34,7 @@ func (f *fetcher) newRequest() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = fetchVersion
 	req.ReplicaState.ID, req.ReplicaState.Epoch = f.set.cfg.BrokerID, f.set.brokerEpoch()
-	if level := f.set.space.own.Level(); level >= diskquota.Full {
+	if level := f.set.space.own.Level(); level >= minfreespace.Full {
 		req.UnknownTags.Set(protocol.SpaceTag, []byte{byte(level)})
 	}
 	return req

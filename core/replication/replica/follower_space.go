@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/storage/diskquota"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -26,23 +26,23 @@ var errNoRoom = errors.New("the disk is full")
 
 // declinesFrom returns the level from which the follower declines n bytes other than markers, and false if there is none. A replica that the
 // partition relies on may go below the floor, to copy what the leader accepted before it knew.
-func (r *followerRole) declinesFrom(l *leadership, n int) (diskquota.Level, bool) {
+func (r *followerRole) declinesFrom(l *leadership, n int) (minfreespace.Level, bool) {
 	self := r.host.cfg.BrokerID
 	switch {
-	case r.stopLevel() == diskquota.Exhausted:
-		return diskquota.Exhausted, !l.inISR(self)
+	case r.stopLevel() == minfreespace.Exhausted:
+		return minfreespace.Exhausted, !l.inISR(self)
 	case l.inISR(self) && n <= shortTail:
-		return diskquota.Exhausted, true
+		return minfreespace.Exhausted, true
 	case !l.inISR(self) && !l.underMinISR() && (r.host.sidelined(self) || slices.Contains(l.adding, self)):
-		return diskquota.Full, true
+		return minfreespace.Full, true
 	}
-	return diskquota.Critical, true
+	return minfreespace.Critical, true
 }
 
 // declining reports whether the follower has no room for records.
 func (r *followerRole) declining(l *leadership) bool {
 	level := r.host.space.own.Level()
-	if level < diskquota.Full {
+	if level < minfreespace.Full {
 		return false
 	}
 	stop, ok := r.declinesFrom(l, 1)

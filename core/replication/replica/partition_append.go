@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/storage/diskquota"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -82,7 +82,7 @@ func (p *Partition) IsFull() bool {
 	if err != nil {
 		return false
 	}
-	_, full := p.fullReplica(l, diskquota.Full)
+	_, full := p.fullReplica(l, minfreespace.Full)
 	return full
 }
 

@@ -3,8 +3,8 @@ package replica
 import (
 	"context"
 
-	"github.com/quorate/quorate/core/storage/diskquota"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/minfreespace"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -15,13 +15,13 @@ func (p *Partition) AppendCopy(epoch int32, batches []byte) (Appended, error) {
 	if err != nil {
 		return Appended{}, err
 	}
-	if broker, ok := p.fullReplica(l, diskquota.Full); ok { // first, because it may be why the ISR is too small
+	if broker, ok := p.fullReplica(l, minfreespace.Full); ok { // first, because it may be why the ISR is too small
 		return Appended{}, p.refuseAsFull(broker)
 	}
 	if err := l.via.Admit(l, AcksAll); err != nil {
 		return Appended{}, err
 	}
-	admit := func(batches []byte) error { return p.admitBytes(l, len(batches), diskquota.Full) }
+	admit := func(batches []byte) error { return p.admitBytes(l, len(batches), minfreespace.Full) }
 	a, err := l.via.Append(l, batches, log.AppendOptions{Copied: true, Admit: admit})
 	return appended(a, l.epoch), err
 }

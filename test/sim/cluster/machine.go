@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/sleep"
@@ -120,14 +120,14 @@ func (m *machine) run(ctx context.Context) {
 }
 
 func (m *machine) exited(err error) {
-	again, restarts := errors.AsType[*diskadmission.RestartError](err)
+	again, restarts := errors.AsType[*stalediskguard.RestartError](err)
 	switch excused := m.spoiled.Load() || m.c.history.excused.Load(); {
 	case excused && restarts:
 		m.fault = again.Fault
 	case excused && errors.Is(err, membership.ErrRemoved) && m.c.plan.mishap.is(mayBeRemoved):
 		clear(m.stored.directories) // the operator moves the metadata log out, as the node's message says
 		m.down.extend(time.Second)
-	case excused && (errors.Is(err, diskadmission.ErrRefused) || m.c.plan.mishap.is(mayExit)):
+	case excused && (errors.Is(err, stalediskguard.ErrRefused) || m.c.plan.mishap.is(mayExit)):
 		m.down.extend(time.Second)
 	case !m.drive.failed.Load():
 		m.down.extend(time.Second)
@@ -216,7 +216,7 @@ func (m *machine) checkLogged(message string) {
 }
 
 // serve runs the broker and its metadata log, which stops last.
-func (p *process) serve(ctx context.Context, n *node.Node, keeper *diskadmission.Keeper, log *slog.Logger) error {
+func (p *process) serve(ctx context.Context, n *node.Node, keeper *stalediskguard.Keeper, log *slog.Logger) error {
 	state, joinState := p.m.stored.load()
 	var current backendswitch.Backend
 	if joinState != observing {

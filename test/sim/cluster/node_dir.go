@@ -6,23 +6,23 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 )
 
-// nodeDir implements diskadmission.Directory and diskadmission.LogPosition.
+// nodeDir implements stalediskguard.Directory and stalediskguard.LogPosition.
 type nodeDir struct{ *process }
 
 // local returns what the disk says about itself. fault is that of the previous process.
-func (n nodeDir) local(fault error) diskadmission.Local {
+func (n nodeDir) local(fault error) stalediskguard.Local {
 	g := n.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.joinState == joined && g.directories[g.state.Current.Number] == nil {
 		fault = errors.New("the metadata log is missing")
 	}
-	return diskadmission.Local{
+	return stalediskguard.Local{
 		Replica: g.replicaID, Observer: g.joinState == observing, Incarnation: g.incarnation,
 		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault, LogPosition: n,
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/backendswitch"
-	"github.com/quorate/quorate/core/cluster/diskadmission"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/stalediskguard"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -92,7 +92,7 @@ func (s *site) runBroker(ctx context.Context, p *process, n *node.Node, replica 
 
 	err := n.RunBroker(ctx, replica)
 	if errors.Is(err, consensus.ErrAheadOfLog) && replica.Describe().OnStore() {
-		return diskadmission.StoreWentBack(databaseBackend, replica.Identity.Applied().Index)
+		return stalediskguard.StoreWentBack(databaseBackend, replica.Identity.Applied().Index)
 	}
 	return err
 }
@@ -125,9 +125,9 @@ func (m *machine) hasCopiedTopics() bool {
 }
 
 // applied returns how far the machine's identity file says that it has applied the metadata log.
-func (m *machine) applied() (diskadmission.Applied, error) {
+func (m *machine) applied() (stalediskguard.Applied, error) {
 	g := m.stored
-	return diskadmission.AppliedIn(m.drive, dataDir, diskadmission.Local{Replica: g.replicaID, Incarnation: g.incarnation, Backend: g.state.Current.Backend})
+	return stalediskguard.AppliedIn(m.drive, dataDir, stalediskguard.Local{Replica: g.replicaID, Incarnation: g.incarnation, Backend: g.state.Current.Backend})
 }
 
 // launchOnDatabase opens the metadata log in the machine's database, once that answers.

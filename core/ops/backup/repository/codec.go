@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 	"github.com/quorate/quorate/core/storage/remotelog"
 )
 
@@ -45,7 +45,7 @@ type line struct {
 }
 
 func (p *Point) encode(w io.Writer) error {
-	return archiveformat.Write(w, archiveformat.Header{Cluster: p.Cluster, Format: format, Created: p.Time}, func(w io.Writer) (err error) {
+	return snapshotformat.Write(w, snapshotformat.Header{Cluster: p.Cluster, Format: format, Created: p.Time}, func(w io.Writer) (err error) {
 		out := json.NewEncoder(w)
 		write := func(l line) { err = cmp.Or(err, out.Encode(l)) }
 		write(line{Point: p})
@@ -69,7 +69,7 @@ func (p *Point) encode(w io.Writer) error {
 }
 
 func decode(r io.Reader) (*Point, error) {
-	content, err := archiveformat.NewReader(r)
+	content, err := snapshotformat.NewReader(r)
 	if err != nil {
 		return nil, err
 	}

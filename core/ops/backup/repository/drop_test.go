@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -49,7 +49,7 @@ func (s *sample) drop(numbers string) (dropped string, err error) {
 
 func otherFormat(t *testing.T) []byte {
 	var content bytes.Buffer
-	must.NoError(t, archiveformat.Write(&content, archiveformat.Header{Format: "quorate.backup.v2"}, func(io.Writer) error { return nil }))
+	must.NoError(t, snapshotformat.Write(&content, snapshotformat.Header{Format: "quorate.backup.v2"}, func(io.Writer) error { return nil }))
 	return content.Bytes()
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 )
 
 // An id is a sequence number and a time. The number orders the points even if a clock was wrong.
@@ -89,7 +89,7 @@ func (l *Location) Load(ctx context.Context, e Entry) (*Point, error) {
 	case errors.Is(err, errFormat):
 		return nil, &Fault{e.name(), errOtherFormat, err.Error()}
 	case err != nil:
-		return nil, &Fault{e.name(), ErrDamaged, strings.TrimPrefix(err.Error(), archiveformat.ErrDamaged.Error()+": ")}
+		return nil, &Fault{e.name(), ErrDamaged, strings.TrimPrefix(err.Error(), snapshotformat.ErrDamaged.Error()+": ")}
 	case l.owner != "" && OwnerOf(p.Cluster, p.Founding) != l.owner:
 		return nil, &Fault{e.name(), ErrForeign, "it is a point of another cluster"}
 	case p.ID != e.ID || p.Complete != e.Complete:

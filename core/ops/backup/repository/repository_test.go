@@ -20,7 +20,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/ops/archiveformat"
+	"github.com/quorate/quorate/core/ops/snapshotformat"
 	"github.com/quorate/quorate/core/storage/objectstore"
 	"github.com/quorate/quorate/core/storage/remotelog"
 	"github.com/quorate/quorate/protocol/record"
@@ -230,7 +230,7 @@ func FuzzPointLines(f *testing.F) {
 	f.Add(`{"point":{}}` + "\n" + `{"topic":{"name":"a","id":"` + strings.Repeat("a", 32) + `","replicas":1}}` + "\n" + `{"partition":{}}`)
 	f.Fuzz(func(t *testing.T, lines string) {
 		var content bytes.Buffer
-		must.NoError(t, archiveformat.Write(&content, archiveformat.Header{Format: format}, func(w io.Writer) error {
+		must.NoError(t, snapshotformat.Write(&content, snapshotformat.Header{Format: format}, func(w io.Writer) error {
 			_, err := io.WriteString(w, lines)
 			return err
 		}))
