@@ -48,7 +48,7 @@ var codeRules = []codeRule{{
 	// The demo writes only to its scratch directory.
 	in:      paths{"cmd/quorate", "cmd/internal", "core/node/snapshotfile", "core/node/metadatarecovery", "!cmd/quorate/demo"},
 	code:    regexp.MustCompile(`^(os|root)\.(Create|CreateTemp|WriteFile|OpenFile)\(`),
-	because: "use package atomicfile, which handles pipes, links and owners",
+	because: "use package outputfile, which handles pipes, links and owners",
 }}
 
 // checkCode returns the violations of codeRules in a file, whose name is relative to the module.
