@@ -530,7 +530,7 @@ func TestSeparateRestoresMayRepeatAnEpoch(t *testing.T) {
 	kept, other := holding(t, 1, img, 1, 5), holding(t, 2, img, 1, 5)
 	kept.Incarnation, kept.Log.Incarnation = "second", "second"
 	for epoch, want := range map[int64]string{first: "[1] unclean, 2 loses 0-25 whole", first - 1: "[2], 2 deletes 19"} {
-		kept.Copies, other.Copies = []partitiondirs.Copy{logOf(1, 20, epoch, 19).Copy}, []logdir.Copy{logOf(2, 25, 0, 0, epoch, 18).Copy}
+		kept.Copies, other.Copies = []partitiondirs.Copy{logOf(1, 20, epoch, 19).Copy}, []partitiondirs.Copy{logOf(2, 25, 0, 0, epoch, 18).Copy}
 		plan, err := NewPlan(Input{File: img, Surveys: []Survey{kept, other}, History: []int32{1}})
 		must.NoError(t, err)
 		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
