@@ -133,7 +133,7 @@ func TestSecondRestoreKeepsTheRunningHistory(t *testing.T) {
 	}
 }
 
-// Node 1 has the offsets of some groups, but not the last 50 records that they have read. One has committed no leader epoch.
+// Node 1 has the offsets of some groups, but not the last 50 records that they have read. Two have committed no leader epoch.
 //
 //test:long
 func TestAdviceForGroupsThatAreAhead(t *testing.T) {
@@ -148,7 +148,7 @@ func TestAdviceForGroupsThatAreAhead(t *testing.T) {
 	read, err := adm.FetchOffsets(ctx, "validating")
 	must.NoError(t, err)
 	last, _ := read.Lookup("orders", 0)
-	for group, epoch := range map[string]int32{"validating": last.LeaderEpoch, "early": last.LeaderEpoch, "trusting": -1} {
+	for group, epoch := range map[string]int32{"validating": last.LeaderEpoch, "early": last.LeaderEpoch, "trusting": -1, "reset": -1} {
 		ahead := kadm.Offsets{}
 		ahead.AddOffset("orders", 0, last.At+50, epoch)
 		must.NoError(t, adm.CommitAllOffsets(ctx, group, ahead))
@@ -157,16 +157,47 @@ func TestAdviceForGroupsThatAreAhead(t *testing.T) {
 	c.writeValues(ctx, "orders", "old", 50)
 	stopTogether(ctx, t, c.Cluster)
 
-	offline(ctx, t, c.Nodes()[:1], 0, "group reset GROUP --topic TOPIC --to +0", "snapshot", "restore", "--without", "2,3", "--dry-run")
+	offline(ctx, t, c.Nodes()[:1], 0, "stop the consumers", "snapshot", "restore", "--without", "2,3", "--dry-run")
 	offline(ctx, t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--without", "2,3")
 	must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
-	c.eventually(ctx, "group", "reset", "trusting", "--topic", "orders", "--to", "+0")
+	c.eventually(ctx, "group", "reset", "reset", "--topic", "orders", "--to", "+0")
 	if got := c.operate(ctx, "consume", "orders", "-g", "early", "-e"); got != "" {
 		t.Errorf("group early reads %q before there is a new record", got)
 	}
 	want := c.writeValues(ctx, "orders", "new", 80)
-	for _, group := range []string{"trusting", "validating", "early"} {
+	for _, group := range []string{"trusting", "reset", "validating", "early"} {
 		if got := strings.Fields(c.operate(ctx, "consume", "orders", "-g", group, "-e")); !slices.Equal(got, want) {
+			t.Errorf("group %s reads %q, want %q", group, got, want)
+		}
+	}
+}
+
+// The groups have committed no leader epoch. Some are coordinated by the partition's new leader, and some by another node.
+//
+//test:long
+func TestGroupsGoBackAfterAnUncleanElection(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	c.create(ctx, "pair", lab.ISR, c.Node(1), c.Node(2))
+	c.writeValues(ctx, "pair", "common", 10)
+	client, err := lab.Client(c.live()...)
+	must.NoError(t, err)
+	defer client.Close()
+	groups, ahead := strings.Fields("a b c d e f"), kadm.Offsets{}
+	ahead.AddOffset("pair", 0, 60, -1)
+	for _, group := range groups {
+		must.NoError(t, kadm.NewClient(client).CommitAllOffsets(ctx, group, ahead))
+	}
+	c.stopEach(ctx, c.Node(1))
+	c.writeValues(ctx, "pair", "old", 50)
+	c.stopEach(ctx, c.Node(2))
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
+	c.electUnclean(ctx, c.Node(1), "pair")
+
+	want := c.writeValues(ctx, "pair", "new", 80)
+	for _, group := range groups {
+		if got := strings.Fields(c.operate(ctx, "consume", "pair", "-g", group, "-e")); !slices.Equal(got, want) {
 			t.Errorf("group %s reads %q, want %q", group, got, want)
 		}
 	}

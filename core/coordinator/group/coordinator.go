@@ -32,6 +32,7 @@ type ClientInfo struct {
 type Coordinator struct {
 	cfg     Config
 	images  Images
+	leaders Leaders
 	shards  *coordinator.Shards[*machine]
 	log     *slog.Logger
 	deleted chan struct{} // capacity 1; signals a deleted topic
@@ -40,15 +41,16 @@ type Coordinator struct {
 // New returns a coordinator on this broker's partitions of __consumer_offsets. It
 // starts nothing; call it before the first metadata image is published. cfg must
 // be valid.
-func New(cfg Config, images Images, m *replica.Manager, log *slog.Logger) *Coordinator {
-	return newCoordinator(cfg, images, coordinator.Replicas(images, m, OffsetsTopic), log)
+func New(cfg Config, images Images, m *replica.Manager, leaders Leaders, log *slog.Logger) *Coordinator {
+	return newCoordinator(cfg, images, coordinator.Replicas(images, m, OffsetsTopic), leaders, log)
 }
 
-func newCoordinator(cfg Config, images Images, source coordinator.Source, log *slog.Logger) *Coordinator {
+func newCoordinator(cfg Config, images Images, source coordinator.Source, leaders Leaders, log *slog.Logger) *Coordinator {
 	log = log.With("component", "group")
 	return &Coordinator{
 		cfg:     cfg,
 		images:  images,
+		leaders: leaders,
 		log:     log,
 		deleted: make(chan struct{}, 1),
 		shards: coordinator.NewShards(cfg.Shard, source, func(timers *coordinator.Timers) *machine {

@@ -63,6 +63,7 @@ type broker struct {
 	topic  *coordinatortest.Topic
 	log    *coordinatortest.Log
 	images *images
+	ends   epochEnds
 }
 
 const rebalanceDelay = 3 * time.Second
@@ -79,8 +80,8 @@ func start(t *testing.T, change func(*Config)) *broker {
 	imgs := &images{}
 	imgs.apply(t, slices.Concat([]metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}}, topicRecords(9, OffsetsTopic, 1), topicRecords(1, "orders", 3), topicRecords(2, "clicks", 3))...)
 	topic := coordinatortest.NewTopic(1)
-	b := &broker{t: t, topic: topic, log: topic.Partitions[0], images: imgs}
-	b.Coordinator = newCoordinator(cfg, imgs, source{topic}, slog.New(slog.DiscardHandler))
+	b := &broker{t: t, topic: topic, log: topic.Partitions[0], images: imgs, ends: epochEnds{}}
+	b.Coordinator = newCoordinator(cfg, imgs, source{topic}, b.ends, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- b.Run(ctx) }()

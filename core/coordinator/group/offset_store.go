@@ -24,7 +24,8 @@ type groupPartition struct {
 // offset is a committed offset.
 type offset struct {
 	offset      int64
-	leaderEpoch int32 // -1 if the client did not send one
+	leaderEpoch int32  // -1 if the client did not send one
+	notedEpoch  *int32 // the partition's leader epoch at the commit, or nil; see epochToNote
 	metadata    string
 	committed   time.Time
 	expires     time.Time     // zero if the broker's retention decides

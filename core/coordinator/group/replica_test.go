@@ -25,7 +25,7 @@ func openDisk(t *testing.T, dir string, imgs *images) *disk {
 	manager := replica.NewManager(cfg, imgs, nil, nil, nil, discard, nil)
 	groups := DefaultConfig()
 	groups.InitialRebalanceDelay = 0
-	c := New(groups, imgs, manager, discard)
+	c := New(groups, imgs, manager, epochEnds{}, discard)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 2)
 	go func() { done <- manager.Run(ctx) }()

@@ -73,18 +73,33 @@ func (c *Coordinator) checkFetch(ctx context.Context, rg *kmsg.OffsetFetchReques
 
 func (c *Coordinator) fetch(ctx context.Context, group string, topics []kmsg.OffsetFetchRequestGroupTopic, stable bool) ([]kmsg.OffsetFetchResponseGroupTopic, protocol.ErrorCode) {
 	img := c.images.Current()
-	found, err := on(ctx, c, group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[[]kmsg.OffsetFetchResponseGroupTopic]) {
-		r.SendCommitted(t, m.offsets.fetch(group, topics, stable, img))
+	found, err := on(ctx, c, group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[fetched]) {
+		response := m.offsets.fetch(group, topics, stable, img)
+		r.SendCommitted(t, fetched{response, m.offsets.doubtful(group, response, img)})
 	})
-	if err == nil {
-		return found, protocol.None
+	if err != nil {
+		return nil, c.fetchCode(err)
 	}
+	// A consumer names its partitions. A tool that lists all offsets must also work while a partition has no leader.
+	if err := c.rewind(ctx, found.doubtful); err != nil && topics != nil {
+		return nil, c.fetchCode(err)
+	}
+	return found.response, protocol.None
+}
+
+// fetched is what a shard knows of a group's offsets.
+type fetched struct {
+	response []kmsg.OffsetFetchResponseGroupTopic
+	doubtful []doubtfulOffset
+}
+
+func (c *Coordinator) fetchCode(err error) protocol.ErrorCode {
 	code := c.codeOf(err)
 	if code == protocol.CoordinatorNotAvailable {
 		// Consumers treat that code as fatal here, but recover from a lost coordinator.
-		code = protocol.NotCoordinator
+		return protocol.NotCoordinator
 	}
-	return nil, code
+	return code
 }
 
 // fetchOneGroup is OffsetFetch up to v7.
