@@ -15,7 +15,7 @@ import (
 var storageBugs = map[string]Bug{
 	"../../core/storage/wal/in_place.go": {Name: "no-segment-sync", edits: []string{
 		`"fmt"`, `"fmt"; "os"`,
-		"if err := r.segment.SyncBlocks();", `if os.Getenv("PLANTED") == "no-segment-sync" {} else if err := r.segment.SyncBlocks();`,
+		"if err := syncSegment(r.segment);", `if os.Getenv("PLANTED") == "no-segment-sync" {} else if err := syncSegment(r.segment);`,
 	}},
 	"../../core/storage/wal/recovery_range.go": {Name: "no-partial-blocks", edits: []string{
 		`"io"`, `"io"; "os"`,

@@ -62,6 +62,7 @@ func (rc *reconciler) onImage(img *metadata.Image) {
 	if committer := rc.logs.dir.Committer(); committer != nil { // the first reconciliation opens it
 		broker := rc.cfg.brokerConfig(img)
 		committer.SetSyncLimits(millis(broker.Int64("wal.sync.interval.ms")), broker.Int64("wal.sync.interval.bytes"))
+		committer.SyncTails(img.FeatureLevel < metadata.LatestFeatureLevel)
 	}
 }
 

@@ -11,8 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
@@ -107,6 +109,28 @@ func TestFailedSyncOfTheLastBlock(t *testing.T) {
 		t.Errorf("the acknowledged batch is lost: %v", err)
 	}
 	must.NoError(t, w.close())
+}
+
+// The previous release's replay takes all of a large append for durable in its segment.
+func TestSyncTails(t *testing.T) {
+	for _, syncsTails := range []bool{false, true} {
+		fsys := disktest.New()
+		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 2<<20, 8<<20 },
+			WithFiles(filecache.NewWithPool(10, testPoolBytes)))
+		w.c.SyncTails(syncsTails)
+		l := w.logs[0]
+		must.NoError(t, setRoute(l, filecache.DirectKept))
+		want := batchOf(1, strings.Repeat("v", 201<<10), 1)
+		mustAppend(t, l, 0, want)
+		mustSync(t, l)
+		w.die(fsys)
+		fsys.Crash(rand.New(rand.NewPCG(1, 1)))
+		got, err := disk.ReadFile(fsys, l.dir.offsetFile(0, logfile.LogSuffix))
+		must.NoError(t, err)
+		if whole := bytes.Equal(got, want); whole != syncsTails {
+			t.Errorf("with SyncTails(%v), the segment has %d of %d bytes", syncsTails, len(got), len(want))
+		}
+	}
 }
 
 // fetched reads a span as the server sends it: what the pool lends, and then the rest.
