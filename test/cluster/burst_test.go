@@ -29,6 +29,7 @@ type burst struct {
 	partitions int32
 	megabytes  int
 	underway   func() // called once the pool is in use
+	noPool     bool   // the file system rules the pool out
 
 	acked, ackedSum atomic.Int64 // the number of acknowledged records, and the sum of their checksums
 	mostInPool      float64      // bytes
@@ -55,8 +56,8 @@ func (b *burst) run(ctx context.Context) (refusal error) {
 	produced()
 	must.NoError(b.T, others.Wait())
 	b.Logf("%d records; the pool held up to %.0f MiB", b.acked.Load(), b.mostInPool/(1<<20))
-	if b.mostInPool == 0 {
-		b.Error("the pool was never in use")
+	if unused := b.mostInPool == 0; unused != b.noPool {
+		b.Errorf("the pool was unused: got %v, want %v", unused, b.noPool)
 	}
 	return refusal
 }
@@ -110,6 +111,13 @@ func (b *burst) consume(ctx, producing context.Context) error {
 	return nil
 }
 
+// consumeAgain expects a new consumer to get exactly what was acknowledged.
+func (b *burst) consumeAgain(ctx context.Context) {
+	ended, end := context.WithCancel(ctx)
+	end()
+	must.NoError(b.T, b.consume(ctx, ended))
+}
+
 func (b *burst) watchPool(ctx context.Context) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -138,16 +146,23 @@ func TestBurstOnThreeNodes(t *testing.T) {
 	}
 }
 
+// The limit is a container's. It counts the plugin, the sockets and the page cache too, and the kernel kills a node that
+// exceeds it.
+//
 //test:long
 //test:heavy
 func TestBurstWithFrozenConsumersAndLittleMemory(t *testing.T) {
 	const limit = 512 << 20
 	ctx := within(t, 3*time.Minute)
-	opts := lab.Options{Backend: backends[0], Nodes: 1, Env: []string{fmt.Sprint("GOMEMLIMIT=", limit)}}
-	b := &burst{T: t, c: start(t, opts), partitions: 12, megabytes: 1000}
+	launcher := memoryLimited(t, binary, limit)
+	c := newCluster(t, lab.Options{Backend: backends[0], Nodes: 1})
+	n := c.Node(1)
+	n.Binary = launcher
+	must.NoError(t, c.Start(ctx))
+	b := &burst{T: t, c: c, partitions: 12, megabytes: 1000}
 	b.underway = func() {
 		for range 80 {
-			conn, err := net.Dial("tcp", b.c.Node(1).Client)
+			conn, err := net.Dial("tcp", n.Client)
 			if err == nil {
 				t.Cleanup(func() { _ = conn.Close() })
 				_, err = conn.Write(everything(burstTopic, b.partitions))
@@ -158,12 +173,23 @@ func TestBurstWithFrozenConsumersAndLittleMemory(t *testing.T) {
 		}
 	}
 	must.NoError(t, b.run(ctx))
-	megabytes, err := peakRSS(b.c.Node(1).PID())
+	megabytes, err := peakRSS(n.PID())
 	must.NoError(t, err)
 	t.Logf("the broker had up to %d MB in memory", megabytes)
-	if b.mostInPool > limit/4 || megabytes*1e6 > limit {
-		t.Errorf("want at most %d bytes in the pool, and %d in all", limit/4, limit)
+	if b.mostInPool > limit/4 {
+		t.Errorf("want at most %d bytes in the pool", limit/4)
 	}
+}
+
+//test:long
+func TestBurstWithoutDirectWrites(t *testing.T) {
+	ctx := within(t, 3*time.Minute)
+	c := newCluster(t, burstOptions(backends[0], 1))
+	volume.MountWithoutDirectIO(t, c.Node(1).DataDir())
+	must.NoError(t, c.Start(ctx))
+	b := &burst{T: t, c: c, partitions: 12, megabytes: 300, noPool: true}
+	must.NoError(t, b.run(ctx), c.Node(1).End(), c.Start(ctx))
+	b.consumeAgain(ctx)
 }
 
 //test:long
@@ -210,9 +236,8 @@ func TestBurstFillsTheDisk(t *testing.T) {
 				return err == nil, fmt.Sprint(err)
 			}))
 			must.NoError(t, c.Start(ctx))
-			ended, end := context.WithCancel(ctx)
-			end()
-			must.NoError(t, b.consume(ctx, ended), n.Stop(ctx))
+			b.consumeAgain(ctx)
+			must.NoError(t, n.Stop(ctx))
 		})
 	}
 }

@@ -20,6 +20,16 @@ func Mount(t testing.TB, dir string, mebibytes int) {
 	t.Cleanup(func() { must.NoError(t, run("umount", "--lazy", dir)) })
 }
 
+// MountWithoutDirectIO is like Mount, for a file system that refuses O_DIRECT. It has no limit on its size.
+func MountWithoutDirectIO(t testing.TB, dir string) {
+	t.Helper()
+	must.NoError(t, os.MkdirAll(dir, 0o700))
+	if err := run("mount", "-t", "ramfs", "-o", "mode=0700", "ramfs", dir); err != nil {
+		t.Skipf("SKIPPED: a file system without direct writes needs permission to mount: %v", err)
+	}
+	t.Cleanup(func() { must.NoError(t, run("umount", "--lazy", dir)) })
+}
+
 // Resize changes the size of a mounted file system.
 func Resize(t testing.TB, dir string, mebibytes int) {
 	t.Helper()
