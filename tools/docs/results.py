@@ -1,4 +1,4 @@
-"""Puts a result of `quorate compare -o json` into the manual, so that its tables and pictures come from one run.
+"""Puts a result of `quorate compare -o json` into the manual, so that its tables and picture come from one run.
 
 The run becomes the figures of docs/backends.md and the example in docs/compare.md, so that the two pages agree.
 The samples are kept in docs/results. The sentences around the figures are not changed, so read them afterwards.
@@ -16,15 +16,10 @@ ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 WIDTH = 920  # of a picture, in pixels
 
-# The rows of the report that each table of backends.md has, by the beginning of their question and their label.
-TABLES = {
-    "records": [("Which one for my records?", "")],
-    "metadata": [("How fast do metadata", "commit, one in flight, median"), ("How fast do metadata", "commits, 256")]
-    + [("How long am I down", "")],
-    "partial": [("What if only some links", f"{s}: longest") for s in ("quorum loss", "constrained election", "chain")],
-}
+METADATA_ROWS = ("metadata commit latency", "outage after a killed controller")  # the answer's other rows are on records
+PARTIAL_ROWS = tuple(f"{s}: longest" for s in ("quorum loss", "constrained election", "chain"))
 EXAMPLE_ROWS = ("throughput", "outage with a frozen follower")  # the labels of the rows that compare.md shows
-RANGE = re.compile(r" \([^()]* to [^()]*\)")
+BESIDE_VALUE = re.compile(r", \*\*.*|<br>.*| \([^()]* to [^()]*\)")  # verdicts, differences and ranges
 
 
 def show(saved: Path, *flags: str) -> str:
@@ -41,18 +36,19 @@ def replace(page: Path, before: str, after: str, text: str) -> None:
     page.write_text(head + opened + text + closed + tail, encoding="utf-8")
 
 
-def table(report: str, wanted: list[tuple[str, str]]) -> str:
-    """Returns some rows of a report in Markdown. They keep only the medians."""
-    rows: list[list[str]] = []
-    for block in report.partition("<details>")[2].split("\n\n"):
-        lines = [[c.strip() for c in line.split("|")[1:-1]] for line in block.splitlines() if line.startswith("| ")]
-        for label, *cells, _ in lines[1:]:
-            if any(lines[0][0].startswith(question) and label.startswith(start) for question, start in wanted):
-                rows = rows or [["", *lines[0][1:-1]], ["---"] * (len(cells) + 1)]
-                rows.append([label, *(RANGE.sub("", cell) for cell in cells)])
-    if not rows:
-        sys.exit(f"the run has no answer to: {wanted[0][0]}")
-    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
+def rows_of(report: str, heading: str) -> list[list[str]]:
+    """Returns the values in a table of a report in Markdown, which is found by its first cell."""
+    for block in report.split("\n\n"):
+        if block.startswith(f"| {heading} |"):
+            lines = [line for line in block.splitlines() if line.startswith("| ")]
+            return [[BESIDE_VALUE.sub("", cell.strip()) for cell in line.split("|")[1:-1]] for line in lines]
+    sys.exit(f"the run has no answer to: {heading}")
+
+
+def table(header: list[str], rows: list[list[str]]) -> str:
+    """Returns a table in Markdown, with as many columns as its header."""
+    lines = [header, ["---"] * len(header), *rows]
+    return "".join(f"| {' | '.join(line[: len(header)])} |\n" for line in lines)
 
 
 def describe(result: dict[str, Any], report: str) -> str:
@@ -61,21 +57,19 @@ def describe(result: dict[str, Any], report: str) -> str:
     notes = [n for n in re.findall(r"(?m)^Note: (.*)$", report) if not re.match("this was|.*(certif|own tests)", n)]
     caveats = re.findall(r"(?m)^\**((?:Warning|Workload): .*\.)\**$", report)
     return (
-        f"Results are medians of {result['rounds']} rounds of [one run](#repeat-the-run), which took {minutes:.0f} "
+        f"Results are means of {result['rounds']} rounds of [one run](#repeat-the-run), which took {minutes:.0f} "
         f"minutes. All nodes shared {machine['cores']} cores ({machine['cpu']}) and one {machine['disk']} disk.\n"
         "To see which differences are clear, run `quorate compare show` on [the samples](results/backends.json).\n"
         + "".join(f"\n{line}\n" for line in caveats + [f"Note: {note}." for note in notes])
     )
 
 
-def photograph(saved: Path, picture: Path, first: str, last: str) -> None:
-    """Takes a picture of the report, from one element to another. Both are CSS selectors."""
-    script = f"""<script>
+def photograph(saved: Path, picture: Path) -> None:
+    """Takes a picture of the report, from its title to the end of its answer."""
+    script = """<script>
       const edge = selector => document.querySelector(selector).getBoundingClientRect()
-      document.querySelector('#details').open = true
-      document.querySelector('#details .legend').style.position = 'static'
-      document.body.style.marginTop = 16 - edge('{first}').top + 'px'
-      document.title = Math.ceil(edge('{last}').bottom + 8)
+      document.body.style.marginTop = 16 - edge('h1').top + 'px'
+      document.title = Math.ceil(edge('#answer').bottom + 8)
     </script>"""
     with tempfile.TemporaryDirectory() as folder:
         page = Path(folder, "report.html")
@@ -109,15 +103,22 @@ def renew_example(saved: Path) -> None:
     excerpt = "".join(f"{metric}\n…\n" for metric in metrics if metric.startswith(EXAMPLE_ROWS))
     text = f"Recommendation:{advice}\n\n{header}\n{excerpt}"
     replace(DOCS / "compare.md", "$ quorate compare show saved.json\n", "```", text)
-    photograph(saved, DOCS / "compare.png", "h1", "#answer")
+    photograph(saved, DOCS / "compare.png")
 
 
 def renew_figures(result: dict[str, Any], saved: Path) -> None:
     report = show(saved, "-o", "markdown")
-    parts = {"run": describe(result, report)} | {name: table(report, rows) for name, rows in TABLES.items()}
+    header, *answer = rows_of(report, "")
+    backends = header[:-1]  # without isr
+    partial = rows_of(report, "What if only some links fail?")
+    parts = {
+        "run": describe(result, report),
+        "records": table(header, [row for row in answer if row[0] not in METADATA_ROWS]),
+        "metadata": table(backends, [row for row in answer if row[0] in METADATA_ROWS]),
+        "partial": table(backends, [row for row in partial if row[0].startswith(PARTIAL_ROWS)]),
+    }
     for name, text in parts.items():
         replace(DOCS / "backends.md", f"<!-- begin {name} -->\n", f"<!-- end {name} -->", f"\n{text}\n")
-    photograph(saved, DOCS / "backends.png", "#details h2", "#waits")
 
 
 def main() -> None:
