@@ -123,6 +123,7 @@ func TestRoute(t *testing.T) {
 		"a reader behind the window":      {fast, func(l *fakeLog) { l.readers.windowStart.Store(1); read(l) }, filecache.Cached},
 		"four readers":                    {fast, readBy(4), filecache.DirectKept},
 		"five readers":                    {fast, readBy(5), filecache.Cached},
+		"five readers that pause":         {fast, func(l *fakeLog) { readBy(5)(l); readBy(0)(l) }, filecache.Cached},
 		"readers that have left":          {fast, func(l *fakeLog) { readBy(5)(l); readBy(1)(l) }, filecache.DirectKept},
 		"a leader without readers":        {fast, lead, filecache.Cached},
 		"a leader with a reader":          {fast, func(l *fakeLog) { lead(l); read(l) }, filecache.DirectKept},
