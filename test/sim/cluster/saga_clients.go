@@ -282,6 +282,7 @@ func (s *scribe) checkOffset(ctx context.Context) error {
 
 // checkOffsetWithEpoch is like checkOffset, for a group that may have read records which were then lost with their nodes. Its
 // consumer asks where its last leader epoch ends (KIP-320), and must then skip none of the records that have replaced them.
+// It reads those and commits, so that a later episode begins with an offset that fits.
 func (s *scribe) checkOffsetWithEpoch(ctx context.Context) error {
 	committed, err := s.fetchOffset(ctx)
 	if err != nil || committed.Offset < 0 {
@@ -315,7 +316,7 @@ func (s *scribe) checkOffsetWithEpoch(ctx context.Context) error {
 		return &violation{offsetsFitRecords, anyPartition, fmt.Sprintf("the group goes back to offset %d of %v, and still skips %v", ended.EndOffset, groupTarget, served[at])}
 	}
 	s.trace.add(s.name, anyPartition, "the group goes back from offset %d to %d", committed.Offset, ended.EndOffset)
-	return nil
+	return s.commitLast(ctx, leader)
 }
 
 // checkServed fails unless the cluster serves all that it owes.
