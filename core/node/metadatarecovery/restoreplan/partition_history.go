@@ -242,8 +242,9 @@ func (t contest) decide() (verdict, error) {
 		case compareLogs(c, best) == 0 && !k.forked():
 			v.isr = append(v.isr, c.node)
 		case t.loses(c, best):
-			// A frozen partition that has nothing in common with a copy would take it in a repeated restore.
-			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || (t.frozen && k == unknown)
+			// A repeated restore no longer sees whose history a copy is, and could take an unrelated one for a continuation.
+			mayReturn := k == unknown && (t.frozen || c.Start >= best.End)
+			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || mayReturn
 			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best)})
 		case c.isEmptied() && c.wouldUnseat(best):
 			v.losers = append(v.losers, loser{nodeCopy: c, from: c.End, whole: true})

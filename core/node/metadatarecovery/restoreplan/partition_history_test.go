@@ -401,8 +401,8 @@ func TestSeparateRestoresDoNotMix(t *testing.T) {
 	kept, other := holding(t, 1, restoredAt(clock), 1, 5), holding(t, 2, restoredAt(clock.Add(-time.Minute)), 1, 5)
 	kept.Incarnation, kept.Log.Incarnation, kept.Changed = "second", "second", clock
 	for want, rival := range map[string]nodeCopy{
-		"[1] unclean, 2 loses 10-30": logOf(2, 30, 0, 0, 1000, 10),
-		"[1] unclean, 2 loses 70-90": logOf(2, 90, 1000, 70),
+		"[1] unclean, 2 loses 10-30":       logOf(2, 30, 0, 0, 1000, 10),
+		"[1] unclean, 2 loses 70-90 whole": logOf(2, 90, 1000, 70),
 	} {
 		kept.Copies, other.Copies = []partitiondirs.Copy{logOf(1, 60, 0, 0, 1, 10).Copy}, []partitiondirs.Copy{rival.Copy}
 		plan, err := NewPlan(Input{File: restoredAt(clock), Surveys: []Survey{kept, other}})
