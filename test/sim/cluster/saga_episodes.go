@@ -269,9 +269,6 @@ func (n *narrator) missTrim(ctx context.Context) {
 
 // loseDatabase stops all nodes at once, and leaves a database that does not return.
 func (n *narrator) loseDatabase(ctx context.Context) {
-	if !slices.ContainsFunc(n.machines, (*machine).hasCopiedTopics) { // the restore would set them aside
-		sleep.For(ctx, copyPause)
-	}
 	n.stopBy(ctx, n.machines, time.Millisecond, oneOf(n.rand, killBroker, cutPower, cutPower))
 	n.setDatabaseDown(true)
 	n.restoreAll(ctx)

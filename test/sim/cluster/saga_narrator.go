@@ -52,6 +52,9 @@ func (n *narrator) tell(ctx context.Context) {
 		n.setDatabaseDown(false)
 		n.insist(ctx, func(context.Context) error { return n.isWhole(true) })
 		n.wait(ctx, lease)
+		if slices.ContainsFunc(n.machines, (*machine).hasNotCopiedTopics) { // a restore would set them aside
+			sleep.For(ctx, copyPause)
+		}
 		if ctx.Err() != nil {
 			break
 		}

@@ -114,14 +114,14 @@ func (s *site) keepCopy(ctx context.Context, p *process) {
 	}
 }
 
-// hasCopiedTopics reports whether the machine's copy of the metadata has the last topic that a saga creates.
-func (m *machine) hasCopiedTopics() bool {
+// hasNotCopiedTopics reports whether the machine's copy of the metadata lacks the last topic that a saga creates.
+func (m *machine) hasNotCopiedTopics() bool {
 	kept := m.site.kept.Load()
 	if kept == nil {
-		return false
+		return true
 	}
 	_, found := kept.image.Topic(ledgerTopic)
-	return found
+	return !found
 }
 
 // applied returns how far the machine's identity file says that it has applied the metadata log.
