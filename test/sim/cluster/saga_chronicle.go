@@ -168,12 +168,29 @@ func (h *chronicle) askToDelete(m *machine, t target, start int64) *fact {
 	h.c.trace.add("trimmer", anyPartition, "asks %v for %v", m, f)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	var written int64
 	for _, e := range m.intactRecords(t.String()) {
+		written = e.offset + 1
 		if e.offset < start {
 			f.deleted, h.mayBeDeleted[e.value] = append(f.deleted, e.value), true
 		}
 	}
+	for _, r := range h.recordsFollowedBy(f.before) { // the newest may still be in the broker's buffer
+		if r.target == t && r.offset >= written && r.offset < start {
+			h.mayBeDeleted[r.value] = true
+		}
+	}
 	return f
+}
+
+// recordsFollowedBy returns the acknowledged records of the incarnation and the database that a machine uses. The caller holds mu.
+func (h *chronicle) recordsFollowedBy(s standpoint) []*fact {
+	if s.process == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(h.era(s.process.founding).owed), func(f *fact) bool {
+		return f.kind != aRecord || (f.database != nil && !s.database.includes(f.database, f.acked))
+	})
 }
 
 // withoutTrimmed returns a leader's records, except the first ones that a trim has named and that precede a replica's own.
