@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
@@ -13,8 +14,12 @@ import (
 // An unclean election may lose records that a group has read, and new records then get their offsets. A consumer that commits
 // a leader epoch detects that (KIP-320). For the others, the coordinator notes the partition's epoch, and does it in their place.
 
-// epochEndTimeout is how long a fetch of offsets waits for a leader. It is below the request timeouts of clients.
-const epochEndTimeout = 3 * time.Second
+const (
+	// epochEndTimeout is how long a fetch of offsets waits for leaders. It is below the request timeouts of clients.
+	epochEndTimeout = 3 * time.Second
+	// maxEpochQuestions is how many partitions a fetch asks about at once. After a restore, all of a group's may be in doubt.
+	maxEpochQuestions = 256
+)
 
 // Leaders asks the leaders of partitions about their logs.
 type Leaders interface {
@@ -58,19 +63,27 @@ func (s *offsetStore) doubtful(group string, response []kmsg.OffsetFetchResponse
 }
 
 // rewind moves each offset back to the first record that has replaced a lost one. Its error asks the client to try again.
-func (c *Coordinator) rewind(ctx context.Context, offsets []doubtfulOffset) (err error) {
+func (c *Coordinator) rewind(ctx context.Context, offsets []doubtfulOffset) error {
 	if len(offsets) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, epochEndTimeout)
 	defer cancel()
+	var questions errgroup.Group
+	questions.SetLimit(maxEpochQuestions)
 	for _, o := range offsets {
-		switch end, failure := c.leaders.EpochEnd(ctx, o.topic, o.answer.Partition, o.epoch); {
-		case failure != nil:
-			err = protocol.Errorf(protocol.CoordinatorLoadInProgress, "%s-%d may have lost records, and its leader did not say which: %v", o.topic.Name, o.answer.Partition, failure)
-		case end >= 0:
-			o.answer.Offset = min(o.answer.Offset, end)
-		}
+		questions.Go(func() error { return c.rewindOne(ctx, o) })
 	}
-	return err
+	return questions.Wait()
+}
+
+func (c *Coordinator) rewindOne(ctx context.Context, o doubtfulOffset) error {
+	end, err := c.leaders.EpochEnd(ctx, o.topic, o.answer.Partition, o.epoch)
+	if err != nil {
+		return protocol.Errorf(protocol.CoordinatorLoadInProgress, "%s-%d may have lost records, and its leader did not say which: %v", o.topic.Name, o.answer.Partition, err)
+	}
+	if end >= 0 {
+		o.answer.Offset = min(o.answer.Offset, end)
+	}
+	return nil
 }

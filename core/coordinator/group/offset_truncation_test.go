@@ -4,17 +4,23 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
 // epochEnds are the ends of epochs in every partition. A question about any other epoch fails.
 type epochEnds map[int32]int64
 
-func (e epochEnds) EpochEnd(_ context.Context, _ *metadata.Topic, _, epoch int32) (int64, error) {
+func (e epochEnds) EpochEnd(ctx context.Context, _ *metadata.Topic, _, epoch int32) (int64, error) {
+	const roundTrip = 40 * time.Millisecond
+	if err := sleep.OrError(ctx, roundTrip); err != nil {
+		return 0, err
+	}
 	if end, ok := e[epoch]; ok {
 		return end, nil
 	}
@@ -83,6 +89,24 @@ func TestDoubtfulOffsetWaitsForLeader(t *testing.T) {
 		b.commitInEpoch(55, -1)
 		if got, code := b.resume(); got != 55 {
 			t.Errorf("a commit after the election: got offset %d (%v), want 55", got, code)
+		}
+	})
+}
+
+func TestManyDoubtfulOffsetsAtADistance(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		b.ends[0] = 10
+		offsets := make([]doubtfulOffset, 10_000)
+		for i := range offsets {
+			offsets[i] = doubtfulOffset{topic: &metadata.Topic{}, answer: &kmsg.OffsetFetchResponseGroupTopicPartition{Offset: 60}}
+		}
+		if err := b.rewind(t.Context(), offsets); err != nil {
+			t.Fatal(err)
+		}
+		for i, o := range offsets {
+			if o.answer.Offset != 10 {
+				t.Fatalf("offset %d is %d, want 10", i, o.answer.Offset)
+			}
 		}
 	})
 }
