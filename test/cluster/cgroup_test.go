@@ -20,7 +20,7 @@ import (
 func memoryLimited(t *testing.T, program string, bytes int) (script string) {
 	t.Helper()
 	parent, limitFile := ownMemoryCgroup(t)
-	dir, err := os.MkdirTemp(parent, "quorate-test-")
+	dir, err := os.MkdirTemp(parent, "quorate-test-") //nolint:usetesting // it is a cgroup
 	if err != nil {
 		t.Skipf("SKIPPED: a memory limit needs permission to create a cgroup: %v", err)
 	}
