@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 WIDTH = 920  # of a picture, in pixels
 
-METADATA_ROWS = ("metadata commit latency", "outage after a killed controller")  # the answer's other rows are on records
+METADATA_ROWS = ("metadata commit latency", "outage after a killed controller")  # the other rows are on records
 PARTIAL_ROWS = tuple(f"{s}: longest" for s in ("quorum loss", "constrained election", "chain"))
 EXAMPLE_ROWS = ("throughput", "outage with a frozen follower")  # the labels of the rows that compare.md shows
 BESIDE_VALUE = re.compile(r", \*\*.*|<br>.*| \([^()]* to [^()]*\)")  # verdicts, differences and ranges
