@@ -57,7 +57,7 @@ func TestPartialFailures(t *testing.T) {
 			t.Errorf("it is not true that %s", claim)
 		}
 	}
-	for _, want := range []string{"stuck-raft never recovered in a trial of", "not measured for single-raft: it needs 5 members", "no committed entry was lost"} {
+	for _, want := range []string{"stuck-raft did not always recover: see", "not measured for single-raft: it needs 5 members", "no committed entry was lost"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("the table does not say %q", want)
 		}

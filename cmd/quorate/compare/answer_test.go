@@ -231,6 +231,12 @@ func TestRecommendation(t *testing.T) {
 		},
 		{"one of three is behind", steadyOf(three, 6, figures{"outage_kill": {2, 1, 1}}), "For the metadata, either b or c will do." + holds},
 		{"the last of three wins", steadyOf(three, 6, figures{"outage_kill": {3, 2, 1}}), "For the metadata, choose c for replacing a killed controller sooner." + holds},
+		{
+			"the winner of three is only second in one measure",
+			steadyOf(three, 6, figures{"commit_p50": {2, 2, 1}}).add("outage_kill", 0, 3, 3, 3, 3, 3, 3).
+				add("outage_kill", 1, 0.6, 1.1, 0.6, 1.1, 0.6, 1.1).add("outage_kill", 2, 1, 1, 1, 1, 1, 1),
+			"For the metadata, choose c for faster commits. ",
+		},
 		{"three equals", steadyOf(three, 6, figures{"outage_kill": {1, 1, 1}}), "For the metadata, any of a, b and c will do." + holds},
 		{
 			"two rounds", steady(2, figures{"outage_kill": {9, 1}}), "For the metadata, this run is too short to choose between one and two. " +

@@ -17,7 +17,7 @@ func TestHalfBrokenNodesInEveryFormat(t *testing.T) {
 	for form, wants := range map[string][]string{
 		"table": {
 			"1.50 s  ", "never within 20 s", "not measured for two: it uses io_uring",
-			tooVague, "isr never recovered in a trial of the outage with a hanging disk",
+			tooVague, "isr did not always recover: see the outage with a hanging disk",
 		},
 		"markdown": {"| " + halfBroken + " | one | two | isr |", "| 1.50 s | 1.25 s | 3.00 s |"},
 		"bench":    {"BenchmarkHalfDisk/backend=isr 1 20 s 1 never", "BenchmarkHalfCut/backend=two 1 1.25 s 0 never"},

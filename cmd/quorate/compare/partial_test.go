@@ -47,12 +47,12 @@ func TestAnswerOfPartialFailures(t *testing.T) {
 			"1.00 s 0.060 s, better -0.940 s (", "choose two for committing sooner in a constrained election",
 		}},
 		{"two are stuck", tried(t, 7, always(stuck), always(stuck), always(reelected)), []string{
-			"never within 5 s never within 5 s 1.00 s, better -4.00 s (-3.93 or less)", "choose three for", "one and two never recovered in a trial",
+			"never within 5 s never within 5 s 1.00 s, better -4.00 s (-3.93 or less)", "choose three for", "one and two did not always recover",
 		}},
 		{"a single round", tried(t, 1, always(stuck), always(reelected)), []string{"never within 5 s 1.00 s " + tooVague, "too short to choose"}},
 		{"the second is stuck", tried(t, 7, always(reelected), always(stuck)), []string{"1.00 s never within 5 s, worse +4.00 s (+3.94 or more)"}},
 		{"once not healed", unhealed, []string{
-			"0.050 s never in 1 of 7 trials " + tooVague, "(two never recovered in a trial of the recovery time after a constrained election).",
+			"0.050 s never in 1 of 7 trials " + tooVague, "(two did not always recover: see the recovery time after a constrained election).",
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) { wantAll(t, answerOf(t, tt.r), tt.want...) })
@@ -61,7 +61,7 @@ func TestAnswerOfPartialFailures(t *testing.T) {
 
 func TestNeverInEveryFormat(t *testing.T) {
 	r := tried(t, 8, always(stuck), []availability{stuck, reelected, reelected}, always(undisturbed))
-	everywhere := []string{"one and two never recovered in a trial", "two: never in 3 of 8 trials", "on the backends alone"}
+	everywhere := []string{"one and two did not always recover", "two: never in 3 of 8 trials", "on the backends alone"}
 	for name, tt := range map[string]struct {
 		write func(io.Writer) error
 		want  []string

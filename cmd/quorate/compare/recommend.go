@@ -51,15 +51,15 @@ func choiceOf(r *Result, findings []Finding, topics bool) choice {
 
 func (c choice) sentence() string {
 	candidates := c.candidates()
-	rivals := candidates
+	rivals, findings := candidates, c.findings
 	if len(candidates) == 1 {
-		rivals = c.columns
+		rivals, findings = c.columns, c.strengthsOf(candidates[0])
 	}
 	var reasons sharedTexts
 	var labels []string
 	for _, column := range candidates {
 		labels = append(labels, c.result.label(column))
-		if why := c.reasons(column, rivals); why != "" {
+		if why := reasonsFor(column, rivals, findings); why != "" {
 			reasons.add(why, c.result.label(column))
 		}
 	}
@@ -111,7 +111,7 @@ func (c choice) unrecovered() (clauses []string) {
 		}
 	}
 	for _, m := range measures {
-		clauses = append(clauses, fmt.Sprintf("%s never recovered in a trial of %s", m.text, enumerateFirst(m.labels)))
+		clauses = append(clauses, fmt.Sprintf("%s did not always recover: see %s", m.text, enumerateFirst(m.labels)))
 	}
 	return clauses
 }
@@ -147,11 +147,23 @@ func (c choice) winsAlone(column int, others []int) bool {
 	return false
 }
 
-// reasons names the first measures in which a column loses to no rival, and leads one that is clearly beaten. So of two
+// strengthsOf returns the findings in which no column is ahead of a sole candidate. A reader takes its reasons to hold
+// against all others. Without such a reason, it returns all findings.
+func (c choice) strengthsOf(column int) []Finding {
+	strengths := slices.DeleteFunc(slices.Clone(c.findings), func(f Finding) bool {
+		return slices.ContainsFunc(c.columns, func(other int) bool { return f.isAhead(other, column) })
+	})
+	if reasonsFor(column, c.columns, strengths) == "" {
+		return c.findings
+	}
+	return strengths
+}
+
+// reasonsFor names the first measures in which a column loses to no rival, and leads one that is clearly beaten. So of two
 // similar columns, both are named even if the lead of only one is proven.
-func (c choice) reasons(column int, rivals []int) string {
+func reasonsFor(column int, rivals []int, findings []Finding) string {
 	var all []string
-	for _, f := range c.findings {
+	for _, f := range findings {
 		isBeaten := func(loser int) bool {
 			return slices.ContainsFunc(rivals, func(rival int) bool { return f.beats(rival, loser) })
 		}
