@@ -142,6 +142,7 @@ func (m *member) own(assigned []int32) {
 }
 
 // commit uses the time as the offset, so that later commits have higher offsets.
+// It names a leader epoch, or the coordinator would move such an offset back into the log after an unclean election.
 func (m *member) commit(ctx context.Context) error {
 	if len(m.owned) == 0 {
 		return nil
@@ -149,7 +150,7 @@ func (m *member) commit(ctx context.Context) error {
 	sent, offset := time.Now(), time.Since(m.trace.began).Microseconds()
 	offsets := kmsg.OffsetCommitRequestTopic{Topic: topic}
 	for _, p := range m.partitions() {
-		offsets.Partitions = append(offsets.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: offset, LeaderEpoch: -1})
+		offsets.Partitions = append(offsets.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: offset, LeaderEpoch: 0})
 	}
 	resp, err := call[*kmsg.OffsetCommitResponse](ctx, m.client, m.coordinator, 9, &kmsg.OffsetCommitRequest{
 		Group: group, MemberID: m.id, Generation: m.epoch, Topics: []kmsg.OffsetCommitRequestTopic{offsets},
