@@ -287,10 +287,13 @@ func (v version) overwriters(older branch) (nodes []int32) {
 		}
 		t := contest{copies: candidates(all, p.Replicas)}
 		at := slices.IndexFunc(t.copies, func(c nodeCopy) bool { return c.node == v.Node })
-		if at < 0 || p.UncleanEpoch > 0 { // such an election overwrites records within one history
+		if at < 0 {
 			continue
 		}
 		for _, c := range t.copies {
+			if p.UncleanEpoch > 0 && c.LastEpoch < p.UncleanEpoch { // such an election overwrites earlier records within one history
+				continue
+			}
 			k, shared := compareHistories(c, t.copies[at])
 			if k.forked() && (c.Committed > shared || len(t.siding(c, t.copies[at])) > 1) {
 				nodes = slices.Concat(nodes, []int32{v.Node}, t.siding(t.copies[at], c))

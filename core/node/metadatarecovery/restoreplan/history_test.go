@@ -118,6 +118,29 @@ func TestOverwrittenRecordsProveAFork(t *testing.T) {
 	}
 }
 
+// An unclean election explains only the loss of records from before it.
+func TestAnEarlierUncleanElectionHidesNoFork(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	for unclean, proven := range map[int32]bool{5: true, 6: false} {
+		records := onPlugin()
+		for i, r := range records {
+			if p, ok := r.(metadata.PartitionRecord); ok {
+				p.LeaderEpoch, p.UncleanEpoch = 6, unclean
+				records[i] = p
+			}
+		}
+		dumped, changed := imageOf(t, records...), imageOf(t, append(records, setting)...)
+		surveys := []Survey{holding(t, 1, changed, 2, 50), holding(t, 2, changed, 2, 50), holding(t, 3, dumped, 3, 60)}
+		for i, c := range []nodeCopy{logOf(1, 51, 5, 0), logOf(2, 51, 5, 0), logOf(3, 2, 5, 0, 6, 1)} {
+			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+		}
+		kept, err := chooseHistory(surveys, nil)
+		if proven && kept.Node != 1 || errors.Is(err, ErrTwoHistories) == proven {
+			t.Errorf("an unclean election in epoch %d: got the history of node %d, %v", unclean, kept.Node, err)
+		}
+	}
+}
+
 // Node 3 has registered again, and has continued a store alone in the term that the others had used too. They were killed, and had
 // applied more entries than it has.
 func TestARepeatedTermConfirmsNothing(t *testing.T) {
