@@ -107,7 +107,7 @@ func TestRegisterBroker(t *testing.T) {
 		{name: "another process while the first is alive", req: register(1, 9), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the controller's own process, after a restart", req: register(1, 7), others: true, epoch: 3, bumps: 2},
 		{name: "the same, while another broker's liveness is unknown", req: register(1, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
-		{name: "the same, after it has turned out to be dead", req: register(1, 7), silent: time.Hour, epoch: 3, bumps: 2},
+		{name: "the same, until that broker has been fenced", req: register(1, 7), silent: time.Hour, want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the controller's own process, while another is alive", req: register(1, 7), heard: true, want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the controller's incarnation with another broker id", req: register(2, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "another process after the first fell silent", req: register(1, 9), others: true, silent: DefaultConfig().ProbeAfter, epoch: 3, bumps: 2},

@@ -76,6 +76,25 @@ func TestEligibleReplicaLeads(t *testing.T) {
 	b.want(2, []int32{2, 1}, nil)
 }
 
+// All three brokers have crashed, and the third stays down. The first asks to register in the round in which the sessions end.
+func TestTwoOfThreeCrashedBrokersElectALeader(t *testing.T) {
+	b := newBallot(t, 3, 1, 2, 3)
+	b.now = b.now.Add(b.cfg.SessionTimeout)
+	register := func(id int32) {
+		b.brokers.registerBroker(&kmsg.BrokerRegistrationRequest{BrokerID: id, ClusterID: "test", IncarnationID: metadata.UUID{9}, Features: features()})
+		b.reconcile()
+	}
+	register(1)
+	for _, id := range []int32{1, 2} {
+		register(id)
+		b.setFenced(false, id)
+		broker, _ := b.delta.Broker(id)
+		entry := election.Entry{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, End: 5, LossRisk: election.Crashed}
+		b.t.polls.hear(election.Report{Broker: id, BrokerEpoch: broker.Epoch, Entries: []election.Entry{entry}})
+	}
+	b.want(1, []int32{1, 2}, nil)
+}
+
 func TestElectionThatIsOverIsForgotten(t *testing.T) {
 	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 1, 2, 3)
