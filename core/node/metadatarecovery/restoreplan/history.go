@@ -226,10 +226,6 @@ type fork struct {
 	proven bool
 }
 
-// longestCopyLag is well above the time that package recoverysnapshot lets pass between two copies while the metadata changes. A copy
-// that is newer than another by more than this has entries that the other's node has not applied.
-const longestCopyLag = 30 * time.Second
-
 // forkIn returns nil if nothing speaks against the newest version.
 func forkIn(all branch) *fork {
 	head := all.head()
@@ -244,19 +240,12 @@ func forkIn(all branch) *fork {
 	if !head.isCopy() {
 		return nil
 	}
-	behind := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.hasSaved(head) })
-	overwriters := head.overwriters(behind)
-	confirms := func(v version) bool {
-		// A store that has lost the start of a term gives it out again, so the entries that v has applied in it may not be head's.
-		outlived := head.Copied.Sub(v.Copied) > longestCopyLag
-		mayRepeatTerm := behind.has(v.Node) && v.AppliedTerm == head.Log.Term && (outlived || len(overwriters) > 0)
-		return v.confirms(head) && !mayRepeatTerm
-	}
-	older := behind.where(func(v version) bool { return !confirms(v) })
+	older := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.confirms(head) })
 	if 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
 		return nil
 	}
 	// A node's copy may only lag, and its records then show which side it is on.
+	overwriters := head.overwriters(older)
 	hasOverwritten := func(v version) bool { return slices.Contains(overwriters, v.Node) }
 	older = older.where(func(v version) bool { return !hasOverwritten(v) })
 	if len(older) == 0 {
@@ -268,7 +257,7 @@ func forkIn(all branch) *fork {
 	if len(overwriters) > 0 && len(earlier) > 0 {
 		older = earlier
 	}
-	newer := all.where(func(v version) bool { return confirms(v) || hasOverwritten(v) })
+	newer := all.where(func(v version) bool { return v.confirms(head) || hasOverwritten(v) })
 	return &fork{newer: newer, older: older, proven: len(overwriters) > 0}
 }
 
@@ -331,15 +320,17 @@ func (v version) comparesWith(w version) bool {
 	return v.Log.Generation == w.Log.Generation && apart < metadata.EpochJump
 }
 
-// confirms reports whether v has seen the term and the registrations that head ends with.
+// confirms reports whether v's metadata has all that head's node would have written by continuing alone: a term, its own
+// registration, and the fencing of the others. The position that v's node has applied confirms nothing, because a store that
+// has gone back gives out the same terms and indexes again.
 func (v version) confirms(head version) bool {
-	hasApplied := v.AppliedTerm >= head.Log.Term && v.Applied >= head.Log.Index
-	return hasApplied || v.hasSaved(head)
+	missedFencing := head.hasFenced(v.Node) && !v.hasFenced(v.Node)
+	return v.Log.Term >= head.Log.Term && v.Log.BrokerEpoch >= head.Log.BrokerEpoch && !missedFencing
 }
 
-// hasSaved is like confirms, but goes only by v's metadata, which may lag behind the entries that its node has applied.
-func (v version) hasSaved(head version) bool {
-	return v.Log.Term >= head.Log.Term && v.Log.BrokerEpoch >= head.Log.BrokerEpoch
+func (v version) hasFenced(node int32) bool {
+	b, ok := v.image.Broker(node)
+	return ok && b.Fenced
 }
 
 type entry struct{ term, index uint64 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -141,29 +142,35 @@ func TestAnEarlierUncleanElectionHidesNoFork(t *testing.T) {
 	}
 }
 
-// Node 3 has registered again, and has continued a store alone in the term that the others had used too. They were killed, and had
-// applied more entries than it has.
+// Node 3 has continued a store alone in the term that the others had used too. They were killed, and had applied more entries than it has.
 func TestARepeatedTermConfirmsNothing(t *testing.T) {
 	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
-	dumped, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	register := func(id int32, epoch int64, fenced bool) metadata.Record {
+		return metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Replica: uint64(id), Fenced: fenced}
+	}
+	dump := append(onPlugin(), register(1, 11, false), register(2, 12, false), register(3, 13, false))
+	dumpWith := func(records ...metadata.Record) *metadata.Image { return imageOf(t, slices.Concat(dump, records)...) }
+	restarted := dumpWith(register(3, 14, false))
+	woken := dumpWith(metadata.BrokerChangeRecord{ID: 1, Epoch: 11, Fenced: new(true)}, metadata.BrokerChangeRecord{ID: 2, Epoch: 12, Fenced: new(true)})
 	for name, tt := range map[string]struct {
-		own   nodeCopy
-		later time.Duration // than the others' copies
-		want  string
+		image  *metadata.Image
+		own    nodeCopy
+		chosen preference
+		want   string
 	}{
-		"it has overwritten their records": {logOf(3, 2, 0, 0, 1, 1), time.Second, "1"},
-		"it has run long after them":       {logOf(3, 1, 0, 0), time.Minute, "refused"},
-		"their copies may only lag":        {logOf(3, 1, 0, 0), time.Second, "3"},
+		"it has overwritten their records":      {restarted, logOf(3, 2, 0, 0, 1, 1), nil, "1"},
+		"it has registered again":               {restarted, logOf(3, 1, 0, 0), nil, "refused"},
+		"it was paused, and has fenced them":    {woken, logOf(3, 1, 0, 0), nil, "refused"},
+		"the operator keeps the others' change": {restarted, logOf(3, 1, 0, 0), preference{2}, "1"},
+		"the operator keeps its history":        {woken, logOf(3, 1, 0, 0), preference{3}, "3"},
 	} {
-		surveys := []Survey{holding(t, 1, changed, 2, 40), holding(t, 2, changed, 2, 40), holding(t, 3, dumped, 2, 44)}
+		surveys := []Survey{holding(t, 1, dumpWith(setting), 2, 40), holding(t, 2, dumpWith(setting), 2, 40), holding(t, 3, tt.image, 2, 44)}
 		for i, c := range []nodeCopy{logOf(1, 51, 0, 0), logOf(2, 51, 0, 0), tt.own} {
 			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
 		}
 		surveys[0].Applied, surveys[1].Applied = 46, 46
-		surveys[2].Log.BrokerEpoch++
-		surveys[2].Copied = surveys[2].Copied.Add(tt.later)
 		got := "refused"
-		kept, err := chooseHistory(surveys, nil)
+		kept, err := chooseHistory(surveys, tt.chosen)
 		if !errors.Is(err, ErrTwoHistories) {
 			must.NoError(t, err)
 			got = fmt.Sprint(kept.Node)
