@@ -203,6 +203,32 @@ func TestGroupsGoBackAfterAnUncleanElection(t *testing.T) {
 	}
 }
 
+// Node 1 is killed, so its own metadata shows it in sync. The group has committed no leader epoch.
+//
+//test:long
+func TestGroupsGoBackAfterARecovery(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	client, err := lab.Client(c.live()...)
+	must.NoError(t, err)
+	defer client.Close()
+	ahead := kadm.Offsets{}
+	ahead.AddOffset("orders", 0, 60, -1)
+	must.NoError(t, kadm.NewClient(client).CommitAllOffsets(ctx, "trusting", ahead))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "__consumer_offsets", 3))
+	must.NoError(t, c.Node(1).Kill())
+	c.writeValues(ctx, "orders", "old", 50)
+	endNodes(ctx, t, c.Cluster)
+
+	recoverNode(ctx, t, c.Node(1), "yes\nlab\n")
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
+	want := c.writeValues(ctx, "orders", "new", 80)
+	if got := strings.Fields(c.operate(ctx, "consume", "orders", "-g", "trusting", "-e")); !slices.Equal(got, want) {
+		t.Errorf("the group reads %q, want %q", got, want)
+	}
+}
+
 // Nodes 2 and 3 were not lost after all, and have run as a cluster of their own.
 //
 //test:long

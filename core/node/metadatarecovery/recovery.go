@@ -213,6 +213,9 @@ func recovered(img *metadata.Image, copies map[int32][]partitiondirs.Copy, misse
 	if img, err = restoreplan.ChooseHistories(img, copies); err != nil {
 		return nil, err
 	}
+	if img, err = restoreplan.RecordLosses(img, copies, discarded); err != nil {
+		return nil, err
+	}
 	if revived := restoreplan.Revived(img, copies, missed); len(revived) > 0 {
 		return nil, refused(fmt.Errorf("a recovery would bring deleted records back, because it cannot change the copies on observers that still have them, such as %s; %s",
 			revived[0], restoreSurvivorsAdvice))

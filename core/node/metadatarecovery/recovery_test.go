@@ -87,6 +87,32 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 	}
 }
 
+// Groups go back to the first new record only after an unclean election. Node 1 survives, and nodes 2 and 3 are discarded.
+func TestRecoveryRecordsWhereRecordsMayBeLost(t *testing.T) {
+	id := metadata.UUID{1}
+	copies := map[int32][]partitiondirs.Copy{1: {{Dir: "orders-0", Topic: "orders", TopicID: id, Own: true, Extent: log.Extent{End: 60}}}}
+	for name, tt := range map[string]struct {
+		replicas, isr []int32
+		want          bool
+	}{
+		"the survivor continues alone":        {[]int32{1, 2, 3}, []int32{1, 2, 3}, true},
+		"it has the only replica":             {[]int32{1}, []int32{1}, false},
+		"the partition waits for an operator": {[]int32{1, 2, 3}, []int32{2, 3}, false},
+		"an unnamed observer may have more":   {[]int32{1, 2, 4}, []int32{1, 2, 4}, false},
+	} {
+		d := metadata.NewDelta(metadata.Empty())
+		must.NoError(t, d.ReplayAll([]metadata.Record{
+			metadata.TopicRecord{Name: "orders", ID: id},
+			metadata.PartitionRecord{TopicID: id, Replicas: tt.replicas, ISR: tt.isr, Leader: tt.isr[0]},
+		}))
+		img, err := recovered(d.Snapshot(), copies, nil, []int32{2, 3})
+		must.NoError(t, err)
+		if got := img.Partition(id, 0).UncleanEpoch > 0; got != tt.want {
+			t.Errorf("%s: unclean is %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
 func TestLatestLogThatHasTakenOver(t *testing.T) {
 	before, after := backendswitch.Generation{Number: 1}, backendswitch.Generation{Number: 2}
 	preparing, retiring := backendswitch.State{Current: before, Next: &after}, backendswitch.State{Current: after, Previous: &before}

@@ -45,6 +45,31 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]partitiondirs.Copy)
 	return d.Snapshot(), nil
 }
 
+// RecordLosses records an unclean election in each partition that continues without a discarded replica, which may have had
+// records that groups have read. It skips a partition that waits for a leader, or whose unseen replicas may turn out to be more
+// complete. img must have no loglets, and must be ahead of the logs.
+func RecordLosses(img *metadata.Image, copies map[int32][]partitiondirs.Copy, discarded []int32) (*metadata.Image, error) {
+	isDiscarded := func(id int32) bool { return slices.Contains(discarded, id) }
+	isUnseen := func(id int32) bool {
+		_, seen := copies[id]
+		return !seen && !isDiscarded(id)
+	}
+	d := metadata.NewDelta(img)
+	for id := range replicasIn(img, copies) {
+		p := img.Partition(id.topic, id.partition)
+		waits := slices.ContainsFunc(p.ISR, isDiscarded)
+		if waits || !slices.ContainsFunc(p.Replicas, isDiscarded) || slices.ContainsFunc(p.Replicas, isUnseen) {
+			continue
+		}
+		rec := uncleanElection(id, p)
+		rec.ELR = nil // the eligible replicas have lost nothing
+		if err := d.Replay(rec); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
 // withUncleanElections lets the ISRs of partitions lead whatever their other replicas know to be committed. Those then set
 // aside what they truncate. img must be ahead of the logs.
 func withUncleanElections(img *metadata.Image, ids []partitionID) (*metadata.Image, error) {

@@ -81,6 +81,18 @@ func TestRestoreWarnsOfALostLeaderOnAPlugin(t *testing.T) {
 	}
 }
 
+// Even a member that is in sync may lack the last commits, which groups have read.
+func TestRestoreFromAMinorityOfALogletIsUnclean(t *testing.T) {
+	img, all := imageOf(t, onBackend("etcd-raft", 7, 1, 2, 3)...), []nodeCopy{own(1, 7, 9), own(2, 7, 9)}
+	for copies, want := range map[int]bool{1: true, 2: false} {
+		plan, err := NewPlan(Input{File: img, Surveys: surveysOf(t, []int32{1, 2, 3}, img, all[:copies]...)})
+		must.NoError(t, err)
+		if got := plan.Image.Partition(ordersID, 0).UncleanEpoch > 0; got != want {
+			t.Errorf("with %d copies, unclean is %t, want %t", copies, got, want)
+		}
+	}
+}
+
 func TestRestoreNamesTopicsThatInheritTheFormerBackend(t *testing.T) {
 	byDefault := metadata.ConfigRecord{
 		Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: settings.Replication, Value: new("my-raft"),

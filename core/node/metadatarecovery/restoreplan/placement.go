@@ -112,7 +112,8 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	deleted, birth := p.Present != nil && present == nil, base.Birth
 	behind := len(copies) > 0 && (mayBeBehind(contest.copies, present, absent) || contest.mayHaveLostLeader())
 	overruled := slices.ContainsFunc(contest.copies, func(c nodeCopy) bool { return c.Start > v.best.End }) // see isAdrift
-	if behind || overruled || len(v.losers) > 0 {
+	minority := len(copies) > 0 && present != nil && present.OnLoglet() && len(contest.copies) < metadata.Majority(len(present.Replicas))
+	if behind || overruled || minority || len(v.losers) > 0 {
 		p.unclean = append(p.unclean, id)
 	}
 	p.noteLosers(name, isr, v.losers)
