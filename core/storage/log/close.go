@@ -32,7 +32,7 @@ func (w *writer) seal(syncFiles func() error) error {
 		return err
 	}
 	v := w.pub.view.Load()
-	if w.cleanMarker { // nothing changed since Open except empty epochs, which Open would drop anyway
+	if w.cleanMarker { // nothing changed since Open except empty epochs, which need not be kept
 		if err := v.dropDamagedIndexes(); err != nil {
 			return w.health.fail("close", err)
 		}
@@ -42,7 +42,7 @@ func (w *writer) seal(syncFiles func() error) error {
 	if err := w.snapshots.remove(func(offset int64) bool { return !v.beginsAt(offset) }); err != nil {
 		return w.health.fail("close", err)
 	}
-	w.pub.epochs.truncateEnd(w.pub.end.Load()) // as the next Open does
+	w.pub.epochs.forgetUnused(w.pub.start.Load(), w.pub.end.Load()) // as the next Open does
 	if err := syncFiles(); err != nil {
 		return err
 	}

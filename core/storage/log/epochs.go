@@ -94,6 +94,15 @@ func (c *epochCache) truncateEnd(end int64) {
 	}
 }
 
+// forgetUnused forgets the epochs without records in a log with these bounds. A log that has deleted all its records keeps the
+// epoch that it has reached, because nothing else shows to which history its start belongs.
+func (c *epochCache) forgetUnused(start, end int64) {
+	if start == end && end > 0 {
+		end++
+	}
+	c.truncateEnd(end)
+}
+
 // truncateStart forgets the epochs that end at start or before; the epoch that
 // covers start is moved up to begin there.
 func (c *epochCache) truncateStart(start int64) {

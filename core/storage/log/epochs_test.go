@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/test/must"
@@ -132,6 +133,22 @@ func TestDamagedFirstEpochIsRefused(t *testing.T) {
 	_, err := Open(dir, smallConfig(), slog.New(slog.DiscardHandler))
 	if damage, ok := errors.AsType[*CorruptError](err); !ok || damage.File != name {
 		t.Errorf("error is %v, want damage in %s", err, name)
+	}
+}
+
+func TestEmptiedLogKeepsItsEpoch(t *testing.T) {
+	dir := t.TempDir()
+	l := open(t, dir, smallConfig())
+	mustAppend(t, l, 3, batchOf(2, "r", 1))
+	must.NoError(t, l.SetStart(l.End()))
+	for range 2 {
+		must.NoError(t, l.Close())
+		extent, err := ReadExtent(disk.OS{}, dir)
+		must.NoError(t, err)
+		l = open(t, dir, smallConfig())
+		if extent.MaxEpoch != 3 || extent.LastEpoch != -1 || l.LatestEpoch() != 3 {
+			t.Fatalf("got %+v and the latest epoch %d, want epoch 3 without a record", extent, l.LatestEpoch())
+		}
 	}
 }
 

@@ -73,7 +73,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	}
 	r.estimateAges(segments)
 	r.pub.view.Store(&view{segments})
-	r.pub.epochs.truncateEnd(end)
+	r.pub.epochs.forgetUnused(r.syncer.checkpoint.Start, end)
 	r.pub.epochs.truncateStart(r.syncer.checkpoint.Start)
 	r.publishBounds(max(r.syncer.checkpoint.Start, segments[0].base), end)
 	if err := r.checkEpochs(); err != nil {

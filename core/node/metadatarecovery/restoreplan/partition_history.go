@@ -135,6 +135,8 @@ type contest struct {
 	chosen  preference
 	// onPlugin reports that the partition's log may be in a store, which can go back.
 	onPlugin bool
+	// overwritten is that of the Plan.
+	overwritten []int32
 	// frozen keeps the partition from taking any record of another history, even one that only continues it.
 	frozen bool
 }
@@ -158,7 +160,7 @@ type loser struct {
 
 func (p *Plan) contestOf(id partitionID, replicas []int32) contest {
 	c := contest{copies: candidates(p.copies[id], replicas), present: p.present().Partition(id.topic, id.partition), kept: p.history, chosen: p.in.History}
-	c.onPlugin = isOnPlugin(p.present(), c.present)
+	c.onPlugin, c.overwritten = isOnPlugin(p.present(), c.present), p.overwritten
 	return c
 }
 
@@ -332,8 +334,8 @@ func (t contest) loses(c, best nodeCopy) bool {
 		return false
 	case k == agree:
 		return t.apart(c, best) && c.End > best.End
-	case k == unknown:
-		return t.isOutside(c)
+	case k == unknown: // best may have had other records at those offsets, and deleted them
+		return t.isOutside(c) || t.onPlugin && slices.Contains(t.overwritten, c.node)
 	case t.apart(c, best):
 		return true
 	case c.Suspect || best.Suspect:

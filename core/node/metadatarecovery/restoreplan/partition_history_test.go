@@ -482,6 +482,33 @@ func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
 	}
 }
 
+// Nodes 1 and 3 have deleted the first 19 records of orders-0, and node 2 has only 17. Only orders-1 can show that the store has gone back.
+func TestAForkInOnePartitionSavesTheRecordsOfAnother(t *testing.T) {
+	second := metadata.PartitionRecord{
+		TopicID: ordersID, Partition: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}, Leader: 1, LeaderEpoch: 2,
+		Slot: &metadata.Slot{Loglet: 4, Stage: metadata.Carried, Number: 2},
+	}
+	records := onPlugin()
+	loglet, _ := records[2].(metadata.LogletRecord)
+	loglet.Loglet.Slots++
+	records[2] = loglet
+	img := imageOf(t, append(records, second)...)
+	inSecond := func(c nodeCopy) nodeCopy {
+		c.Partition, c.Dir = 1, "orders-1"
+		return c
+	}
+	for end, want := range map[int64]string{15: "[1 3]", 21: "[1 3] unclean, 2 loses 0-17"} {
+		surveys := surveysOf(t, []int32{1, 2, 3}, img,
+			logOf(1, 21, 2, 19), logOf(2, 17, 1, 0).committedTo(17), logOf(3, 21, 2, 19),
+			inSecond(logOf(1, 19, 1, 0, 2, 15)), inSecond(logOf(2, end, 1, 0).committedTo(end)), inSecond(logOf(3, 19, 1, 0, 2, 15)))
+		plan, err := NewPlan(Input{File: img, Surveys: surveys})
+		must.NoError(t, err)
+		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
+			t.Errorf("node 2 has %d records of orders-1: got %s, want %s", end, got, want)
+		}
+	}
+}
+
 // The majority has lost its last records in a crash, so the first election will choose the most complete replica.
 func TestAnotherHistoryCannotWinTheFirstElection(t *testing.T) {
 	present := imageOf(t, onPlugin()...)

@@ -50,9 +50,9 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 	return copies
 }
 
-// recallEpochs sets lastKnown for the copies on a plugin that have deleted all their records. A log forgets its epochs once it is
-// empty, and would then pass for a continuation of any history, although its store may have gone back since. A start that most
-// replicas have reached is the majority's, and needs no such evidence.
+// recallEpochs sets lastKnown for the copies on a plugin that are empty and know no epoch, because they have started over, or an
+// earlier release has closed them. They would pass for a continuation of any history, although the store may have gone back since.
+// A start that most replicas have reached is the majority's, and needs no such evidence.
 func recallEpochs(id partitionID, copies []nodeCopy, kept history) {
 	for i, c := range copies {
 		if !c.isEmptied() || c.MaxEpoch >= 0 {
@@ -155,17 +155,21 @@ func (v verdict) setsAside(c nodeCopy) bool {
 	return slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole && l.node == c.node })
 }
 
-// isSplit reports whether any partition loses records of a history that is set aside.
-func (p *Plan) isSplit() bool {
+// findForks returns what the partitions that have two histories reveal about the others; see the fields of Plan with these names.
+func (p *Plan) findForks() (split bool, overwritten []int32) {
 	for t := range p.present().Topics() {
 		for n, part := range t.Partitions {
-			v, _ := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas).decide() // place reports the error
-			if slices.ContainsFunc(v.losers, func(l loser) bool { return l.excluded }) {
-				return true
+			contest := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas)
+			v, _ := contest.decide() // place reports the error
+			for _, l := range v.losers {
+				split = split || l.excluded
+				if contest.onPlugin && l.Committed > l.from && !slices.Contains(overwritten, l.node) {
+					overwritten = append(overwritten, l.node)
+				}
 			}
 		}
 	}
-	return false
+	return split, overwritten
 }
 
 func (p *Plan) noteLosers(name string, isr []int32, losers []loser) {
