@@ -171,9 +171,6 @@ var takeoverGuards = []compoundGuard{
 	{"an ill leader of the next backend steps down", "syncs hang", []string{"t == nil || !t.mayBegin.Load()", "$0 || OFF"}},
 }
 
-// livenessRounds is the number of rounds of TestLiveness that pass with all guards in place.
-const livenessRounds = 2
-
 // allVariants is the number of rounds in which the sweep tries each fault at each moment, short and long.
 const allVariants = 6
 
@@ -215,6 +212,7 @@ var likelySeeds = map[string]int{
 	"a member confirms only a term that it follows":         144,
 	"a replay sets aside what it replaces":                  102,
 	"a starting node copies a forsaken log":                 7327,
+	"no request waits for a former coordinator":             197,
 }
 
 // TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
@@ -243,7 +241,7 @@ func TestGuards(t *testing.T) {
 		detect(g.name, sweep(g.cases), 1, allVariants*cluster.SweepCases())
 	}
 	for _, g := range livenessGuards {
-		detect(g.name, ordeals(g.cases), 1, livenessRounds*cluster.Ordeals())
+		detect(g.name, ordeals(g.cases), 1, most)
 	}
 	for _, g := range takeoverGuards {
 		detect(g.name, takeovers(g.cases), 1, 4*cluster.TakeoverCases())
