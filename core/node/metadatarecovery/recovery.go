@@ -197,7 +197,7 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]pa
 
 // recovered returns the image that the new log starts with. It refuses if an observer would serve deleted records.
 func recovered(img *metadata.Image, copies map[int32][]partitiondirs.Copy, missed map[int32][]partitiondirs.Deletion, discarded []int32) (*metadata.Image, error) {
-	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
+	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(timeOfRecovery(img)) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
 	}
@@ -221,6 +221,16 @@ func recovered(img *metadata.Image, copies map[int32][]partitiondirs.Copy, misse
 			revived[0], restoreSurvivorsAdvice))
 	}
 	return withBrokersFenced(img)
+}
+
+// timeOfRecovery returns the time from which the new epochs are derived. A recent restore may have taken a later time than the clock
+// shows, and only a jump in the broker epochs tells elections which brokers have been left out.
+func timeOfRecovery(img *metadata.Image) time.Time {
+	now, earliest := time.Now(), time.UnixMicro(img.NextBrokerEpoch+metadata.EpochJump)
+	if now.Before(earliest) {
+		return earliest
+	}
+	return now
 }
 
 // find reads what is left of the metadata log.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/backendswitch"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -110,6 +111,19 @@ func TestRecoveryRecordsWhereRecordsMayBeLost(t *testing.T) {
 		if got := img.Partition(id, 0).UncleanEpoch > 0; got != tt.want {
 			t.Errorf("%s: unclean is %t, want %t", name, got, tt.want)
 		}
+	}
+}
+
+// A restore may have taken epochs from a later time than the clock shows. Elections must still not wait for the lost brokers.
+func TestRecoverySoonAfterARestoreLeavesTheLostBrokersOut(t *testing.T) {
+	restored, err := metadata.Empty().AheadOfLogs(time.Now().Add(10 * time.Minute))
+	must.NoError(t, err)
+	d := metadata.NewDelta(restored)
+	must.NoError(t, d.Replay(metadata.RegisterBrokerRecord{ID: 2, Epoch: restored.NextBrokerEpoch, Incarnation: metadata.UUID{1}}))
+	img, err := recovered(d.Snapshot(), nil, nil, []int32{2})
+	must.NoError(t, err)
+	if b, _ := img.Broker(2); !b.PredatesRestore(img.NextBrokerEpoch) {
+		t.Errorf("broker 2 has epoch %d and the next is %d, as if it had registered since the recovery", b.Epoch, img.NextBrokerEpoch)
 	}
 }
 
