@@ -91,7 +91,7 @@ func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
 // Groups go back to the first new record only after an unclean election. Node 1 survives, and nodes 2 and 3 are discarded.
 func TestRecoveryRecordsWhereRecordsMayBeLost(t *testing.T) {
 	id := metadata.UUID{1}
-	copies := map[int32][]partitiondirs.Copy{1: {{Dir: "orders-0", Topic: "orders", TopicID: id, Own: true, Extent: log.Extent{End: 60}}}}
+	copies := map[int32][]partitiondirs.Copy{1: {{Dir: "orders-0", Topic: "orders", TopicID: id, Own: true, End: 60}}}
 	for name, tt := range map[string]struct {
 		replicas, isr []int32
 		want          bool

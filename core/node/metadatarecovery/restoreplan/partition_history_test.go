@@ -490,7 +490,7 @@ func TestAForkInOnePartitionSavesTheRecordsOfAnother(t *testing.T) {
 	}
 	records := onPlugin()
 	loglet, _ := records[2].(metadata.LogletRecord)
-	loglet.Loglet.Slots++
+	loglet.Slots++
 	records[2] = loglet
 	img := imageOf(t, append(records, second)...)
 	inSecond := func(c nodeCopy) nodeCopy {
