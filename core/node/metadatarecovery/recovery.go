@@ -213,6 +213,7 @@ func recovered(img *metadata.Image, copies map[int32][]partitiondirs.Copy, misse
 	if img, err = restoreplan.ChooseHistories(img, copies); err != nil {
 		return nil, err
 	}
+	// This comes after WithoutDiscarded, which leaves a discarded node in the ISR only where a partition must wait.
 	if img, err = restoreplan.RecordLosses(img, copies, discarded); err != nil {
 		return nil, err
 	}

@@ -135,7 +135,7 @@ type contest struct {
 	chosen  preference
 	// onPlugin reports that the partition's log may be in a store, which can go back.
 	onPlugin bool
-	// overwritten is that of the Plan.
+	// overwritten lists the nodes on which some partition shows that a store has gone back.
 	overwritten []int32
 	// frozen keeps the partition from taking any record of another history, even one that only continues it.
 	frozen bool

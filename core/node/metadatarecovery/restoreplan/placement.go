@@ -155,7 +155,8 @@ func (v verdict) setsAside(c nodeCopy) bool {
 	return slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole && l.node == c.node })
 }
 
-// findForks returns what the partitions that have two histories reveal about the others; see the fields of Plan with these names.
+// findForks reports whether any partition loses records of a history that is set aside. It also returns the nodes that have
+// committed records which a store has lost.
 func (p *Plan) findForks() (split bool, overwritten []int32) {
 	for t := range p.present().Topics() {
 		for n, part := range t.Partitions {
