@@ -47,7 +47,7 @@ func TestDrainOfASickNode(t *testing.T) {
 				id := fmt.Sprint(sick.ID)
 				out, errs, err := c.Run(ctx, "broker", "drain", id, "-b", sick.Client+","+others[0].Client)
 				t.Log(errs, out)
-				if next := lastLine(out); err != nil || !strings.HasPrefix(next, "next: before you erase broker "+id+", stop it and look for set-aside data") {
+				if next := lastLine(out); err != nil || !strings.HasPrefix(next, "next: before you erase broker "+id+", look for set-aside data") {
 					t.Fatalf("the drain ends with %q: %v", next, err)
 				}
 				sick.MendDisk() // a process cannot exit during a sync

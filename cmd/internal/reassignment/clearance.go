@@ -111,7 +111,7 @@ func (all clearances) precautions() (steps []string) {
 	}
 	advise(clearance.isUnchecked, "run quorate cluster scrub before you erase %s")
 	advise(clearance.hasAside, "set-aside data does not move, so see quorate aside list before you erase %s")
-	advise(clearance.mayHaveAside, "before you erase %s, stop it and look for set-aside data with quorate aside list --data-dir")
+	advise(clearance.mayHaveAside, "before you erase %s, look for set-aside data with quorate aside list --data-dir on each stopped node")
 	return steps
 }
 

@@ -134,7 +134,7 @@ func TestNextStep(t *testing.T) {
 	for want, c := range map[string]clearance{
 		"to remove a drained node":                 {Broker: 4, Checked: true, AsideComplete: true},
 		"set-aside data does not move":             {Broker: 4, Checked: true, AsideComplete: true, Aside: make([]adminrpc.Aside, 1)},
-		"before you erase broker 4, stop it":       {Broker: 4, Checked: true},
+		"before you erase broker 4, look for set-aside data":       {Broker: 4, Checked: true},
 		"run quorate cluster scrub before you era": {Broker: 4},
 	} {
 		if got := (clearances{{Broker: 3, Checked: true, AsideComplete: true}, c}).nextStep(); !strings.HasPrefix(got, want) {
