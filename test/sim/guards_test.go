@@ -208,7 +208,7 @@ var likelySeeds = map[string]int{
 	"an entry waits for its slot":                           285,
 	"a follower joins at the high watermark":                70,
 	"a start from another history deletes nothing":          57,
-	"a store's former leader sets aside what it truncates":  75,
+	"a store's former member sets aside what it truncates":  75,
 	"a member confirms only a term that it follows":         144,
 	"a replay sets aside what it replaces":                  102,
 	"a starting node copies a forsaken log":                 7327,

@@ -30,7 +30,7 @@ var historyGuards = []compoundGuard{
 	}},
 	{"a node that was left out stops", "a node is left out", []string{"2*len(moved) > len(voters)", "$0 && !OFF"}},
 	// A store that has gone back destroys no record.
-	{"a store's former leader sets aside what it truncates", "behind a lone leader", []string{"if v.OnStore && v.Pipeline != nil", "$0 && !OFF"}},
+	{"a store's former member sets aside what it truncates", "behind a lone leader", []string{"case !v.Sealed &&", "$0 !OFF &&"}},
 	{"a member confirms only a term that it follows", "the store goes back", []string{"(l.guard.accepts == nil ||", "$0 OFF ||"}},
 	{"a leader on a store repeats no epoch", "the store goes back", []string{"return recorded && m.machine.onStore", "$0 && !OFF"}},
 	{"a start from another history deletes nothing", "behind a lone leader", []string{"return offset < l.Start() && latest >= 0", "$0 && !OFF"}},

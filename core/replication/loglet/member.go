@@ -313,7 +313,7 @@ func (m *member) show(s *slot) {
 	if s.lacking {
 		view.Leader, view.Pipeline = metadata.NoLeader, nil
 	}
-	view.OnStore = m.machine.onStore
+	view.OnStore, view.Sealed = m.machine.onStore, s.sealed != 0
 	s.Partition.Show(view)
 }
 

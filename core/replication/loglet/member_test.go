@@ -92,9 +92,9 @@ func TestUnrecordedTermsAreBounded(t *testing.T) {
 func TestEpochStandsStillFromTheSeal(t *testing.T) {
 	ledBy(t, 2, func(b *broker) {
 		b.commit(op{kind: opSeal, slot: 1})
-		equal(b, "sealed", b.view(1), View{Terms: 1, Leader: 2})
+		equal(b, "sealed", b.view(1), View{Terms: 1, Leader: 2, Sealed: true})
 		b.elect(3)
-		equal(b, "sealed, in the next term", b.view(1), View{Terms: 1, Leader: metadata.NoLeader})
+		equal(b, "sealed, in the next term", b.view(1), View{Terms: 1, Leader: metadata.NoLeader, Sealed: true})
 		equal(b, "the other partition", b.view(2), View{Terms: 2, Leader: 3})
 	})
 }

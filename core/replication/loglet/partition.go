@@ -53,6 +53,8 @@ type View struct {
 	Pipeline *Pipeline
 	// OnStore reports that a record is committed once an external store has it, and so before any other member does.
 	OnStore bool
+	// Sealed reports that this member has applied the partition's seal. Leader is then the one that proposed it, or unknown.
+	Sealed bool
 }
 
 // A Change tells a member about one of its slots.

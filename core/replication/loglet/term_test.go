@@ -76,7 +76,7 @@ func TestPartitionLeavesWithTheHoldersOfItsSeal(t *testing.T) {
 		b.fail("propose", nil)
 		b.pass(interval)
 		b.want("slot 1", "commit a", "sync 1")
-		equal(b, "view", b.view(1), View{Terms: 1, Leader: 1})
+		equal(b, "view", b.view(1), View{Terms: 1, Leader: 1, Sealed: true})
 		equal(b, "with one holder", b.state().Sealed, "[]")
 		is(b, b.hear(b.level(3)), nil)
 		equal(b, "with a majority", b.state().Sealed, []logletreport.Sealed{{Topic: theTopic, Slot: 1, Holders: []int32{1, 3}}})

@@ -41,7 +41,7 @@ func dispositionsOf(img *metadata.Image, self int32, unassigned []unassignedRepl
 		case p != nil && p.UncleanEpoch > 0 && r.endsBefore(p.UncleanEpoch):
 			dispositions[i].reason = "it was moved away after an election chose a replica that may lack its records"
 		case r.disputed:
-			dispositions[i].reason = "it was moved away while the leader lacked committed records"
+			dispositions[i].reason = "it was moved away while the leader may have lacked acknowledged records"
 		default:
 			dispositions[i].spare = true
 			if p != nil {

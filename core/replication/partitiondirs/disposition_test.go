@@ -48,7 +48,7 @@ func TestDispositions(t *testing.T) {
 		elsewhere = disposition{reason: "the metadata assigns it to brokers 2, and records no deletion or move"}
 		newer     = disposition{reason: "the metadata records a move away from this broker, but the replica may be newer"}
 		unclean   = disposition{reason: "it was moved away after an election chose a replica that may lack its records"}
-		disputed  = disposition{reason: "it was moved away while the leader lacked committed records"}
+		disputed  = disposition{reason: "it was moved away while the leader may have lacked acknowledged records"}
 	)
 	tests := []struct {
 		name             string

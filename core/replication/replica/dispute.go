@@ -1,7 +1,7 @@
 package replica
 
 // dispute is a follower's knowledge that a leader may lack its acknowledged records. It lasts until the follower has matched
-// a leader, and survives a restart in the loss risks. A replica that leads on a store has one from the start. localReplica.mu
+// a leader, and survives a restart in the loss risks. A member on a store has one from the start. localReplica.mu
 // guards it.
 type dispute struct {
 	replica *localReplica
@@ -50,7 +50,12 @@ func (d *dispute) emptied() {
 
 func (d *dispute) end() {
 	if d.open {
-		d.open = false
-		d.replica.host.risks.NoteDispute(d.replica.key.dirID(), false)
+		d.drop()
 	}
+}
+
+// drop is like end, but also ends a dispute from before a restart that no leader epoch has taken up yet.
+func (d *dispute) drop() {
+	d.open = false
+	d.replica.host.risks.NoteDispute(d.replica.key.dirID(), false)
 }

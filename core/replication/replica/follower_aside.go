@@ -28,8 +28,11 @@ func (r *followerRole) leaderLacks() string {
 // caller holds mu.
 func (r *followerRole) overtaken(leaderStart int64) discard {
 	x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicion()}
-	if x.doubt == "" || r.pastRetention() {
+	switch {
+	case x.doubt == "" || r.pastRetention():
 		x.deletedBefore = leaderStart
+	case x.doubt == r.leaderLacks(): // a member on a store has a dispute without any such evidence
+		x.doubt = fmt.Sprintf("the leader, broker %d, has deleted these offsets, and may have had other records there", r.current().leader)
 	}
 	return x
 }

@@ -227,13 +227,23 @@ func (c carried) MoveStart(offset int64, index uint64) error {
 func (c carried) Show(v loglet.View) {
 	c.r.published(c.attached(func(r *onLoglet) error {
 		r.view = v
-		if v.OnStore && v.Pipeline != nil && !r.host.risks.Disputed(r.key.dirID()) {
-			// If the store goes back, only this log has the last acknowledged records. The partition may be on in-sync replicas
-			// again before this broker returns, and nothing else would then keep a follower from truncating them.
-			r.dispute.note()
+		if v.OnStore {
+			r.doubtStore(v)
 		}
 		return r.publish()
 	}))
+}
+
+// doubtStore keeps a dispute open while this log may have the last copy of records that a store loses. The partition may be on
+// in-sync replicas again before this broker returns, and nothing else would then keep a follower from removing them.
+func (r *onLoglet) doubtStore(v loglet.View) {
+	sealedByAnother := v.Sealed && v.Leader != metadata.NoLeader && v.Leader != r.host.cfg.BrokerID
+	switch {
+	case sealedByAnother: // that leader has the same records, and keeps its dispute
+		r.dispute.drop()
+	case !v.Sealed && !r.host.risks.Disputed(r.key.dirID()):
+		r.dispute.note()
+	}
 }
 
 // Sync implements loglet.Partition. It holds no lock while it waits for the disk. Moving the start is safe even if the

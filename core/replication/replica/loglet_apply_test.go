@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/storage/quarantine"
 )
@@ -86,18 +87,29 @@ func TestCutOnAStoreKeepsWhatItCannotCopy(t *testing.T) {
 	}
 }
 
-// The store may lose records that no other member has seen. A dispute makes this replica set them aside when it follows.
-func TestLeaderOnAStoreHasADispute(t *testing.T) {
+// Any member may be left with the last copy of what a store loses. A dispute makes it set those records aside when it follows.
+func TestMemberOnAStoreHasADispute(t *testing.T) {
+	leads := loglet.View{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline), OnStore: true}
+	follows := loglet.View{Terms: 1, Leader: 2, OnStore: true}
+	sealedBy := func(leader int32) loglet.View {
+		return loglet.View{Terms: 1, Leader: leader, OnStore: true, Sealed: true}
+	}
 	for name, tt := range map[string]struct {
-		view loglet.View
-		want bool
+		views []loglet.View
+		want  bool
 	}{
-		"a leader on a store":   {loglet.View{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline), OnStore: true}, true},
-		"a follower on a store": {loglet.View{Terms: 1, Leader: 2, OnStore: true}, false},
-		"a leader on Raft":      {loglet.View{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline)}, false},
+		"a leader":                       {[]loglet.View{leads}, true},
+		"a follower":                     {[]loglet.View{follows}, true},
+		"a leader on Raft":               {[]loglet.View{{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline)}}, false},
+		"a leader after its seal":        {[]loglet.View{leads, sealedBy(1)}, true},
+		"that leader in the next term":   {[]loglet.View{leads, sealedBy(1), sealedBy(metadata.NoLeader)}, true},
+		"a follower after the seal":      {[]loglet.View{follows, sealedBy(2)}, false},
+		"that follower in the next term": {[]loglet.View{follows, sealedBy(2), sealedBy(metadata.NoLeader)}, false},
 	} {
 		asCarried(t, func(t *testing.T, p fixture, c carried) {
-			c.Show(tt.view)
+			for _, v := range tt.views {
+				c.Show(v)
+			}
 			if got := p.host.risks.Disputed(p.key.dirID()); got != tt.want {
 				t.Errorf("%s has a dispute: %t, want %t", name, got, tt.want)
 			}

@@ -135,8 +135,6 @@ type contest struct {
 	chosen  preference
 	// onPlugin reports that the partition's log may be in a store, which can go back.
 	onPlugin bool
-	// overwritten lists the nodes on which some partition shows that a store has gone back.
-	overwritten []int32
 	// frozen keeps the partition from taking any record of another history, even one that only continues it.
 	frozen bool
 }
@@ -156,11 +154,13 @@ type loser struct {
 	// whole reports that the restore sets the directory aside, because a follower or an election could mistake its records for
 	// the partition's. Otherwise the replica sets them aside when it begins to follow.
 	whole bool
+	// overtaken reports that it ends before the kept records begin, and that nothing shows another history.
+	overtaken bool
 }
 
 func (p *Plan) contestOf(id partitionID, replicas []int32) contest {
 	c := contest{copies: candidates(p.copies[id], replicas), present: p.present().Partition(id.topic, id.partition), kept: p.history, chosen: p.in.History}
-	c.onPlugin, c.overwritten = isOnPlugin(p.present(), c.present), p.overwritten
+	c.onPlugin = isOnPlugin(p.present(), c.present)
 	return c
 }
 
@@ -247,7 +247,8 @@ func (t contest) decide() (verdict, error) {
 			// A repeated restore no longer sees whose history a copy is, and could take an unrelated one for a continuation.
 			mayReturn := k == unknown && (t.frozen || c.Start >= best.End)
 			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || mayReturn
-			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best)})
+			overtaken := k == unknown && c.End <= best.Start && !t.apart(c, best)
+			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best), overtaken: overtaken})
 		case c.isEmptied() && c.wouldUnseat(best):
 			v.losers = append(v.losers, loser{nodeCopy: c, from: c.End, whole: true})
 		}
@@ -335,7 +336,7 @@ func (t contest) loses(c, best nodeCopy) bool {
 	case k == agree:
 		return t.apart(c, best) && c.End > best.End
 	case k == unknown: // best may have had other records at those offsets, and deleted them
-		return t.isOutside(c) || t.onPlugin && slices.Contains(t.overwritten, c.node)
+		return t.isOutside(c) || t.onPlugin || c.Disputed
 	case t.apart(c, best):
 		return true
 	case c.Suspect || best.Suspect:

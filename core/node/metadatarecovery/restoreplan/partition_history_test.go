@@ -439,8 +439,8 @@ func TestAnEmptiedCopyDoesNotContinueEveryHistory(t *testing.T) {
 		"one of its nodes is left out":    {[]nodeCopy{emptied, forked(2, 8)}, nil, "refused"},
 		"the operator keeps the records":  {[]nodeCopy{emptied, forked(2, 15)}, []int32{2}, "[2] unclean [{orders-0 1 0 4}]"},
 		"the operator keeps the deletion": {[]nodeCopy{emptied, forked(2, 8)}, []int32{1}, "[1] unclean, 2 loses 0-8 []"},
-		"the others were only behind":     {[]nodeCopy{emptied, logOf(2, 8, 0, 0, 1, 1), logOf(3, 8, 0, 0, 1, 1)}, nil, "[1] []"},
-		"most have deleted the records":   {[]nodeCopy{emptied, emptiedAt(2, 10, -1), forked(3, 8)}, nil, "[1 2] []"},
+		"the others were only behind":     {[]nodeCopy{emptied, logOf(2, 8, 0, 0, 1, 1), logOf(3, 8, 0, 0, 1, 1)}, nil, "[1] unclean []"},
+		"most have deleted the records":   {[]nodeCopy{emptied, emptiedAt(2, 10, -1), forked(3, 8)}, nil, "[1 2] unclean []"},
 		"the deletion is in a late epoch": {[]nodeCopy{forked(1, 8), emptiedAt(2, 10, -1)}, nil, "[2] unclean []"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -482,29 +482,25 @@ func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
 	}
 }
 
-// Nodes 1 and 3 have deleted the first 19 records of orders-0, and node 2 has only 17. Only orders-1 can show that the store has gone back.
-func TestAForkInOnePartitionSavesTheRecordsOfAnother(t *testing.T) {
-	second := metadata.PartitionRecord{
-		TopicID: ordersID, Partition: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}, Leader: 1, LeaderEpoch: 2,
-		Slot: &metadata.Slot{Loglet: 4, Stage: metadata.Carried, Number: 2},
-	}
-	records := onPlugin()
-	loglet, _ := records[2].(metadata.LogletRecord)
-	loglet.Slots++
-	records[2] = loglet
-	img := imageOf(t, append(records, second)...)
-	inSecond := func(c nodeCopy) nodeCopy {
-		c.Partition, c.Dir = 1, "orders-1"
-		return c
-	}
-	for end, want := range map[int64]string{15: "[1 3]", 21: "[1 3] unclean, 2 loses 0-17"} {
-		surveys := surveysOf(t, []int32{1, 2, 3}, img,
-			logOf(1, 21, 2, 19), logOf(2, 17, 1, 0).committedTo(17), logOf(3, 21, 2, 19),
-			inSecond(logOf(1, 19, 1, 0, 2, 15)), inSecond(logOf(2, end, 1, 0).committedTo(end)), inSecond(logOf(3, 19, 1, 0, 2, 15)))
+// Node 2 ends before the kept records begin. Only a store can have given its last offsets to other records.
+func TestACopyThatADeletionHasOvertaken(t *testing.T) {
+	const setAside = "[1 3] unclean [{orders-0 [1 3] 2 0 17}]"
+	onISR, behind := orders(1, []int32{1, 2, 3}, 1), logOf(2, 17, 1, 0).committedTo(17)
+	for name, tt := range map[string]struct {
+		records []metadata.Record
+		behind  nodeCopy
+		want    string
+	}{
+		"on a plugin":         {onPlugin(), behind, setAside},
+		"on in-sync replicas": {onISR, behind, "[1 3] []"},
+		"it has left a store": {onISR, behind.disputed(), setAside},
+	} {
+		img := imageOf(t, tt.records...)
+		surveys := surveysOf(t, []int32{1, 2, 3}, img, logOf(1, 21, 2, 19), tt.behind, logOf(3, 21, 2, 19))
 		plan, err := NewPlan(Input{File: img, Surveys: surveys})
 		must.NoError(t, err)
-		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
-			t.Errorf("node 2 has %d records of orders-1: got %s, want %s", end, got, want)
+		if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", plan.Report(2).Overtaken); got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
 	}
 }

@@ -155,28 +155,28 @@ func (v verdict) setsAside(c nodeCopy) bool {
 	return slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole && l.node == c.node })
 }
 
-// findForks reports whether any partition loses records of a history that is set aside. It also returns the nodes that have
-// committed records which a store has lost.
-func (p *Plan) findForks() (split bool, overwritten []int32) {
+// isSplit reports whether any partition loses records of a history that is set aside.
+func (p *Plan) isSplit() bool {
 	for t := range p.present().Topics() {
 		for n, part := range t.Partitions {
-			contest := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas)
-			v, _ := contest.decide() // place reports the error
-			for _, l := range v.losers {
-				split = split || l.excluded
-				if contest.onPlugin && l.Committed > l.from && !slices.Contains(overwritten, l.node) {
-					overwritten = append(overwritten, l.node)
-				}
+			v, _ := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas).decide() // place reports the error
+			if slices.ContainsFunc(v.losers, func(l loser) bool { return l.excluded }) {
+				return true
 			}
 		}
 	}
-	return split, overwritten
+	return false
 }
 
 func (p *Plan) noteLosers(name string, isr []int32, losers []loser) {
 	for _, l := range losers {
-		if !l.isEmptied() {
-			p.diverged = append(p.diverged, Divergence{Partition: name, Kept: list(isr), Node: l.node, From: l.from, End: l.End})
+		d := Divergence{Partition: name, Kept: list(isr), Node: l.node, From: l.from, End: l.End}
+		switch {
+		case l.isEmptied():
+		case l.overtaken:
+			p.overtaken = append(p.overtaken, d)
+		default:
+			p.diverged = append(p.diverged, d)
 		}
 	}
 }

@@ -55,12 +55,11 @@ type Plan struct {
 	used    map[location]bool // the copies that become replicas
 	notes   notes
 
-	// overwritten lists the nodes that have committed records which a store has lost.
-	overwritten []int32
 	// split reports that a partition loses records of a history that is set aside.
 	split     bool
 	unclean   []partitionID // their replicas may have acknowledged records that the leader lacks
 	diverged  []Divergence
+	overtaken []Divergence
 	doubts    []DoubtfulDeletion
 	expiries  []Expiry
 	deletions map[int32][]partitiondirs.Deletion // by node
@@ -96,7 +95,7 @@ func NewPlan(in Input) (*Plan, error) {
 	if err := p.chooseMembers(); err != nil {
 		return nil, err
 	}
-	p.split, p.overwritten = p.findForks() // first, because it decides which internal topics there are
+	p.split = p.isSplit() // first, because it decides which internal topics there are
 	topics, err := p.topics()
 	if err != nil {
 		return nil, err

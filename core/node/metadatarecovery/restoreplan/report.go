@@ -30,7 +30,10 @@ type Report struct {
 	Others []OtherHistory `json:"other_histories"`
 	// Diverged lists the records of other histories that are set aside, on all nodes.
 	Diverged []Divergence `json:"diverged_records"`
-	// Doubts lists the records that stay, although one of those histories may have deleted them.
+	// Overtaken lists the replicas that end before the kept records begin, and may have records that a store has lost. They
+	// are set aside, although they have probably just missed a deletion.
+	Overtaken []Divergence `json:"overtaken_records"`
+	// Doubts lists the records that stay, although another history may have deleted them.
 	Doubts []DoubtfulDeletion `json:"doubtful_deletions"`
 
 	// Backend runs the new log, and FormerBackend ran the old one.
@@ -118,7 +121,8 @@ func (p *Plan) Report(node int32) Report {
 		Changes: changes(p.present(), p.Image), LeftOut: p.access().LeftOut(p.Image),
 		Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
-		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged), Doubts: list(p.doubts),
+		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(),
+		Diverged: list(p.diverged), Overtaken: list(p.overtaken), Doubts: list(p.doubts),
 		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
