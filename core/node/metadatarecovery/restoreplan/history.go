@@ -80,6 +80,27 @@ type history struct {
 	firm bool
 	// overtaken reports that a history which is set aside was the last to continue the store, so the store has its records.
 	overtaken bool
+	// undecided holds the versions that fit both sides of a store that has gone back. Their nodes may have followed either.
+	undecided branch
+}
+
+// side says which history of a store a node has followed.
+type side int
+
+const (
+	keptSide side = iota // also if no store has gone back
+	otherSide
+	eitherSide
+)
+
+func (h history) sideOf(s Survey) side {
+	switch {
+	case h.excludes(s) && s.Incarnation == h.Log.Incarnation:
+		return otherSide
+	case h.undecided.has(s.Node):
+		return eitherSide
+	}
+	return keptSide
 }
 
 // excludes reports whether a node has followed another history.
@@ -144,7 +165,10 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	if loser == nil {
 		return h, nil
 	}
-	return history{version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true, overtaken: loser.has(h.Node)}, nil
+	return history{
+		version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true, overtaken: loser.has(h.Node),
+		undecided: kept.where(func(v version) bool { return !winner.has(v.Node) && !loser.has(v.Node) }),
+	}, nil
 }
 
 // byIncarnation returns the nodes' metadata, the latest incarnation first.

@@ -203,6 +203,23 @@ func TestATrimHidesNoRepeatedEpoch(t *testing.T) {
 	}
 }
 
+// Node 3's metadata fits both sides. Its records are node 2's, and node 1 has deleted the batch that would show that.
+func TestATrimHidesNoRepeatedEpochOfAnUndecidedNode(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	dumped, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	for _, end := range []int64{10, 19, 25} {
+		surveys := []Survey{holding(t, 1, dumped, 3, 46), holding(t, 2, changed, 2, 46), holding(t, 3, dumped, 2, 40)}
+		for i, c := range []nodeCopy{logOf(1, 19, 2, 7), logOf(2, 25, 1, 0, 2, 5), logOf(3, end, 1, 0, 2, 5)} {
+			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+		}
+		plan, err := NewPlan(Input{File: dumped, Surveys: surveys, History: []int32{1}})
+		must.NoError(t, err)
+		if isr, aside := plan.Image.Partition(ordersID, 0).ISR, plan.Report(3).SetAside; !slices.Equal(isr, []int32{1}) || len(aside) != 1 {
+			t.Errorf("node 3 ends at %d: the ISR is %v, and node 3 sets aside %v; want node 1, and its copy", end, isr, aside)
+		}
+	}
+}
+
 // Node 3 was killed before it had saved the last changes. It must not make a majority with node 2, which has another history.
 func TestALaggingCopySidesWithItsRecords(t *testing.T) {
 	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}

@@ -48,7 +48,7 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 			continue
 		}
 		// Both sides of a store may have used this epoch, and one has deleted the batch that would show it.
-		if a.onForkedStore != b.onForkedStore && x.Start != y.Start {
+		if a.side != b.side && x.Start != y.Start {
 			return clash, 0
 		}
 		shared = min(a.endOfMark(i), b.endOfMark(j))

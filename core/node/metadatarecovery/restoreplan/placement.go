@@ -22,9 +22,9 @@ type nodeCopy struct {
 	incarnation string // of the node
 	brokerEpoch int64  // of the node's metadata; see Position
 	excluded    bool   // the node has followed a history that is set aside
-	// onForkedStore reports that it has done so on a store that had gone back, which gives out leader epochs again, and that the
-	// kept history has a replica that may lead.
-	onForkedStore bool
+	// side matters because a store that has gone back gives out leader epochs again. It is keptSide unless the kept history has
+	// a replica that may lead.
+	side side
 	// lastKnown is the partition in the node's own metadata. It is set only where it must stand in for the copy's epochs; see
 	// recallEpochs.
 	lastKnown *metadata.Partition
@@ -33,15 +33,15 @@ type nodeCopy struct {
 func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 	copies := map[partitionID][]nodeCopy{}
 	for _, s := range surveys {
-		excluded := kept.excludes(s)
-		forked := excluded && s.Incarnation == kept.Log.Incarnation
+		excluded, side := kept.excludes(s), kept.sideOf(s)
 		brokerEpoch := cmp.Or(s.Log, &Position{}).BrokerEpoch
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
-			onForkedStore := forked && kept.hasCandidate(surveys, id)
-			copies[id] = append(copies[id], nodeCopy{
-				node: s.Node, Copy: c, incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded, onForkedStore: onForkedStore,
-			})
+			own := nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded}
+			if side != keptSide && kept.hasCandidate(surveys, id) {
+				own.side = side
+			}
+			copies[id] = append(copies[id], own)
 		}
 	}
 	for id, all := range copies {
