@@ -132,10 +132,10 @@ func TestAnyIntactReplicaWillDo(t *testing.T) {
 
 func TestNextStep(t *testing.T) {
 	for want, c := range map[string]clearance{
-		"to remove a drained node":                 {Broker: 4, Checked: true, AsideComplete: true},
-		"set-aside data does not move":             {Broker: 4, Checked: true, AsideComplete: true, Aside: make([]adminrpc.Aside, 1)},
-		"before you erase broker 4, look for set-aside data":       {Broker: 4, Checked: true},
-		"run quorate cluster scrub before you era": {Broker: 4},
+		"to remove a drained node":                           {Broker: 4, Checked: true, AsideComplete: true},
+		"set-aside data does not move":                       {Broker: 4, Checked: true, AsideComplete: true, Aside: make([]adminrpc.Aside, 1)},
+		"before you erase broker 4, look for set-aside data": {Broker: 4, Checked: true},
+		"run quorate cluster scrub before you era":           {Broker: 4},
 	} {
 		if got := (clearances{{Broker: 3, Checked: true, AsideComplete: true}, c}).nextStep(); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
