@@ -95,7 +95,14 @@ func TestPluginCrashesDuringRollout(t *testing.T) {
 	underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 		ctx, n := within(t, 3*time.Minute), c.Node(2)
 		admit := func(build lab.Section) { must.NoError(t, n.SetSection(rolledOut, build), n.Reload(ctx)) }
-		crash := func() { must.NoError(t, n.KillTopicPlugin(rolledOut), n.KillPlugin()) }
+		crash := func() {
+			// A plugin is known by its open files. One that is starting opens some only for a moment.
+			must.NoError(t, lab.Await(ctx, "the plugin for topics", func(context.Context) (bool, string) {
+				err := n.KillTopicPlugin(rolledOut)
+				return err == nil, fmt.Sprint(err)
+			}))
+			must.NoError(t, n.KillPlugin())
+		}
 		must.NoError(t, c.AwaitReplication(ctx, rolledOut, faultTopic))
 		awaitBuild(t, n, installBuild(t, n, "sleep 1000 &"))
 
