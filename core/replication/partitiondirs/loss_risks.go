@@ -21,8 +21,11 @@ type LossRisks struct {
 	loaded atomic.Bool   // the last run's file has been read; an earlier write would destroy its evidence
 	epoch  atomic.Uint64 // of the file on disk
 
-	saving sync.Mutex // orders the writes, and guards header
-	header diskState  // without logs
+	disputesBegun atomic.Uint64 // in this run
+
+	saving        sync.Mutex // orders the writes, and guards the next fields
+	header        diskState  // without logs
+	disputesSaved uint64     // disputesBegun as of the last write
 
 	mu       sync.Mutex
 	open     map[PartitionID]election.LossRisk
@@ -68,6 +71,7 @@ func (r *LossRisks) NoteDispute(id PartitionID, disputed bool) {
 	defer r.mu.Unlock()
 	if disputed {
 		r.disputed[id] = true
+		r.disputesBegun.Add(1)
 		r.markStale()
 	} else if r.disputed[id] {
 		delete(r.disputed, id)
@@ -113,12 +117,29 @@ func (r *LossRisks) Save() error { return r.write(false) }
 // SaveStopped is the last write, after every log has been closed without an error.
 func (r *LossRisks) SaveStopped() error { return r.write(true) }
 
+// SaveDisputes is like Save, but does nothing if the disputes that have begun are on the disk. So those of many partitions
+// share one write.
+func (r *LossRisks) SaveDisputes() error {
+	begun := r.disputesBegun.Load()
+	r.saving.Lock()
+	defer r.saving.Unlock()
+	if r.disputesSaved >= begun {
+		return nil
+	}
+	return r.writeLocked(false)
+}
+
 func (r *LossRisks) write(stopped bool) error {
 	r.saving.Lock()
 	defer r.saving.Unlock()
+	return r.writeLocked(stopped)
+}
+
+func (r *LossRisks) writeLocked(stopped bool) error {
 	if !r.loaded.Load() || r.header.stopped {
 		return nil
 	}
+	begun := r.disputesBegun.Load()
 	r.header.epoch++
 	r.header.stopped = stopped
 	state := r.header
@@ -127,6 +148,7 @@ func (r *LossRisks) write(stopped bool) error {
 		return fmt.Errorf("write %s: %w", stateFile, err)
 	}
 	r.epoch.Store(state.epoch)
+	r.disputesSaved = begun
 	return nil
 }
 

@@ -5,9 +5,19 @@ import (
 	"time"
 )
 
+// The reasons that a dispute gives, each with the leader's id. A member on a store has a dispute without any evidence, so
+// only a comparison of the logs justifies the first.
+const (
+	leaderLacks      = "the leader, broker %d, lacked acknowledged records"
+	leaderHasDeleted = "the leader, broker %d, has deleted these offsets, and may have had other records there"
+)
+
 // suspicion returns why the leader may lack acknowledged records of this log even above its high watermark, whose
 // checkpoint may be stale, or "". The caller holds mu.
-func (r *followerRole) suspicion() string {
+func (r *followerRole) suspicion() string { return r.suspicionOr(leaderLacks) }
+
+// suspicionOr is like suspicion. disputed is the reason to give for a dispute.
+func (r *followerRole) suspicionOr(disputed string) string {
 	switch l, last := r.current(), r.lastEpoch(); {
 	case last < 0:
 	case last < l.uncleanEpoch:
@@ -15,24 +25,17 @@ func (r *followerRole) suspicion() string {
 	case last > l.epoch:
 		return fmt.Sprintf("the log has reached leader epoch %d, but the metadata only %d", last, l.epoch)
 	case r.dispute.open:
-		return r.leaderLacks()
+		return fmt.Sprintf(disputed, l.leader)
 	}
 	return ""
-}
-
-func (r *followerRole) leaderLacks() string {
-	return fmt.Sprintf("the leader, broker %d, lacked acknowledged records", r.current().leader)
 }
 
 // overtaken describes the removal of a log that ends before the leader's starts, and so cannot be compared with it. The
 // caller holds mu.
 func (r *followerRole) overtaken(leaderStart int64) discard {
-	x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicion()}
-	switch {
-	case x.doubt == "" || r.pastRetention():
+	x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicionOr(leaderHasDeleted)}
+	if x.doubt == "" || r.pastRetention() {
 		x.deletedBefore = leaderStart
-	case x.doubt == r.leaderLacks(): // a member on a store has a dispute without any such evidence
-		x.doubt = fmt.Sprintf("the leader, broker %d, has deleted these offsets, and may have had other records there", r.current().leader)
 	}
 	return x
 }

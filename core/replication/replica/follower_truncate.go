@@ -101,7 +101,7 @@ func (r *followerRole) truncation(v divergence, to int64, all bool) discard {
 	}
 	mark := r.highWatermark.Load()
 	if v.at < mark || max(x.from, x.copiedBefore) < mark {
-		x.doubt = cmp.Or(x.doubt, r.leaderLacks())
+		x.doubt = cmp.Or(x.doubt, fmt.Sprintf(leaderLacks, r.current().leader))
 	}
 	if !overlaps && x.doubt != "" {
 		// The leader has none of the earlier records either, and this log will adopt its start.

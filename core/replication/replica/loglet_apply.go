@@ -64,6 +64,9 @@ func (c carried) Restore(end int64) error {
 
 // Commit implements loglet.Partition.
 func (c carried) Commit(batches []byte) (end int64, err error) {
+	if err := c.r.saveDispute(); err != nil {
+		return 0, err
+	}
 	moved := false
 	err = c.removing(func(r *onLoglet) (err error) {
 		if end, err = r.store(batches); err == nil {
@@ -243,7 +246,20 @@ func (r *onLoglet) doubtStore(v loglet.View) {
 		r.dispute.drop()
 	case !v.Sealed && !r.host.risks.Disputed(r.key.dirID()):
 		r.dispute.note()
+		r.unsavedDispute.Store(true)
 	}
+}
+
+// saveDispute makes a new dispute durable before the first record is acknowledged. The caller does not hold mu.
+func (r *onLoglet) saveDispute() error {
+	if !r.unsavedDispute.CompareAndSwap(true, false) {
+		return nil
+	}
+	if err := r.host.risks.SaveDisputes(); err != nil {
+		r.unsavedDispute.Store(true)
+		return fmt.Errorf("%s: %w", r, err)
+	}
+	return nil
 }
 
 // Sync implements loglet.Partition. It holds no lock while it waits for the disk. Moving the start is safe even if the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/quarantine"
 )
 
@@ -142,4 +143,22 @@ func TestLeaderOnAStoreWaitsUntilItsTermIsRecorded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The broker may be killed as soon as it has acknowledged a record.
+func TestADisputeIsSavedBeforeTheFirstCommit(t *testing.T) {
+	asCarried(t, func(t *testing.T, p fixture, c carried) {
+		c.Show(loglet.View{Terms: 1, Leader: 2, OnStore: true})
+		p.must(commit(c, leaderBatch(2, 1, "c")))
+		saved := p.host.risks.DiskEpoch()
+		copies, err := partitiondirs.Histories(p.m.cfg.DirConfig(), slog.New(slog.DiscardHandler))
+		if err != nil || len(copies) != 1 || !copies[0].Disputed {
+			t.Errorf("the disk has %+v, %v; want one copy with a dispute", copies, err)
+		}
+		p.must(commit(c, leaderBatch(3, 1, "d")))
+		p.must(p.host.risks.SaveDisputes())
+		if p.host.risks.DiskEpoch() != saved {
+			t.Error("the dispute was saved again")
+		}
+	})
 }

@@ -17,6 +17,8 @@ type onLoglet struct {
 	*localReplica
 	slot    metadata.Slot // as of the join
 	settled atomic.Int64  // every member has the records before this offset durably
+	// unsavedDispute reports that the next commit must wait for the dispute that doubtStore has begun.
+	unsavedDispute atomic.Bool
 
 	// Guarded by mu.
 	image     *leadership // what the metadata says; nil once the partition has left
