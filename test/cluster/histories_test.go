@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -131,6 +133,43 @@ func TestSecondRestoreKeepsTheRunningHistory(t *testing.T) {
 			}
 		})
 	}
+}
+
+// repeatEpoch rewrites a stopped node's replica of orders, as another leader of the same epoch would have written it, and deletes
+// the records before start. It returns the values that remain.
+func repeatEpoch(t *testing.T, n *lab.Node, start, end int) (values []string) {
+	t.Helper()
+	l, err := log.Open(filepath.Join(n.DataDir(), "orders-0"), log.DefaultConfig(), slog.New(slog.DiscardHandler))
+	must.NoError(t, err)
+	epoch := l.EpochAt(0)
+	must.NoError(t, l.Truncate(0))
+	for offset := range end {
+		values = append(values, fmt.Sprint("other", offset))
+		b := record.NewBuilder()
+		b.Add(time.Now().UnixMilli(), nil, []byte(values[offset]))
+		_, err := l.AppendAsLeader(epoch, b.Bytes(), log.AppendOptions{})
+		must.NoError(t, err)
+	}
+	must.NoError(t, l.SetStart(int64(start)), l.Close())
+	return values[start:]
+}
+
+// The metadata is the same on all nodes, and node 1 has deleted its first batch. Only its later batches show the other history.
+//
+//test:long
+func TestRestoreComparesTheBatchesAfterATrim(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, common := startForHistories(ctx, t)
+	stopTogether(ctx, t, c.Cluster)
+	other := repeatEpoch(t, c.Node(1), 3, 15)
+
+	offline(ctx, t, c.Nodes(), 0, "3-14", "snapshot", "restore", "--dry-run", "--timeout", "1m")
+	offline(ctx, t, c.Nodes(), 0, "3-14", "snapshot", "restore")
+	must.NoError(t, c.Start(ctx))
+	c.wantValues(ctx, "orders", common)
+	must.NoError(t, c.AwaitSameLogs(ctx, "orders"))
+	c.wantValuesAside(ctx, c.Node(1), "orders", other)
 }
 
 // Node 1 has the offsets of some groups, but not the last 50 records that they have read. Two have committed no leader epoch.

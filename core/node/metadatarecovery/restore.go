@@ -259,11 +259,7 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 
 // compare looks at all disks before any backend's log is replayed, because that log may have another history than they do.
 func (r *restoration) compare(ctx context.Context, meeting *restoreplan.Meeting) (*restoreplan.Comparison, error) {
-	own, err := r.survey()
-	if err != nil {
-		return nil, err
-	}
-	all, err := restoreplan.Exchange(ctx, meeting, restoreplan.Compared, own)
+	all, err := r.exchangeSurveys(ctx, meeting, restoreplan.Compared, restoreplan.SampledToCompare)
 	if err != nil {
 		return nil, err
 	}
@@ -354,11 +350,31 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 		}
 		r.unreadTopics = logs.Unread
 	}
+	return r.exchangeSurveys(ctx, meeting, restoreplan.Surveyed, restoreplan.SampledToPlan)
+}
+
+// exchangeSurveys returns the surveys of all nodes. That takes two stages, because the samples depend on the other nodes' logs.
+func (r *restoration) exchangeSurveys(ctx context.Context, meeting *restoreplan.Meeting, surveyed, sampled restoreplan.Stage) ([]restoreplan.Survey, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
 	}
-	return restoreplan.Exchange(ctx, meeting, restoreplan.Surveyed, own)
+	surveys, err := restoreplan.Exchange(ctx, meeting, surveyed, own)
+	if err != nil {
+		return nil, err
+	}
+	own.Samples = restoreplan.SamplesToTake(surveys, own.Node)
+	if err := own.Samples.Take(node.StoppedReplicas(r.cfg, false).DirConfig(), own.Copies); err != nil {
+		return nil, err
+	}
+	samples, err := restoreplan.Exchange(ctx, meeting, sampled, own.Samples)
+	if err != nil {
+		return nil, err
+	}
+	for i := range surveys {
+		surveys[i].Samples = samples[i]
+	}
+	return surveys, nil
 }
 
 // images returns the metadata that this node knows, the most recent last.

@@ -15,7 +15,7 @@ type EpochMark struct {
 	Epoch int32
 	// Start is the epoch's first offset. In a log's first mark it may be a later one.
 	Start int64
-	First Fingerprint `json:",omitempty"` // of the batch at Start
+	First Fingerprint `json:",omitempty"` // of the batch that holds Start
 }
 
 // maxEpochMarks bounds the marks of one log, which are sent to other nodes.
@@ -43,13 +43,9 @@ func ReadEpochMarks(fsys disk.FS, dir string, e Extent) ([]EpochMark, error) {
 	epochs = slices.DeleteFunc(epochs, func(s logfile.EpochStart) bool { return s.Start >= listedUpTo })
 	var marks []EpochMark
 	for _, s := range epochs[max(0, len(epochs)-maxEpochMarks):] {
-		mark := EpochMark{Epoch: s.Epoch, Start: s.Start}
-		headers.visit(s.Start, s.Start+1, func(b record.Batch) {
-			if b.BaseOffset() == s.Start {
-				mark.First = FingerprintOf(b)
-			}
-		})
-		marks = append(marks, mark)
+		first := Sample{Epoch: s.Epoch, Offset: s.Start}
+		headers.visit(s.Start, s.Start+1, first.Take)
+		marks = append(marks, EpochMark{Epoch: s.Epoch, Start: s.Start, First: first.Fingerprint})
 	}
 	headers.visit(listedUpTo, e.End, func(b record.Batch) { marks = MarkBatch(marks, b) })
 	return marks, nil

@@ -57,3 +57,24 @@ func TestARewrittenBatchHasNoFingerprint(t *testing.T) {
 		t.Errorf("a placeholder has the fingerprint %d", emptied)
 	}
 }
+
+func TestSamplesNeedTheEpochAndAnyOffsetOfABatch(t *testing.T) {
+	dir := t.TempDir()
+	l := open(t, dir, smallConfig())
+	var prints []Fingerprint
+	for epoch := range int32(3) {
+		start := mustAppend(t, l, epoch, batchOf(3+int(epoch), "r", 1)).First
+		b, err := l.Read(start, start+1, 1, true)
+		must.NoError(t, err)
+		prints = append(prints, FingerprintOf(b))
+	}
+	must.NoError(t, l.Close())
+	want := []Sample{{0, 0, prints[0]}, {1, 4, prints[1]}, {2, 11, prints[2]}, {0, 4, 0}, {2, 12, 0}}
+	got := slices.Clone(want)
+	for i := range got {
+		got[i].Fingerprint = 0
+	}
+	if err := ReadSamples(disk.OS{}, dir, got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}

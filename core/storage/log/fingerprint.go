@@ -17,3 +17,6 @@ func FingerprintOf(b record.Batch) Fingerprint {
 
 // Differs reports whether two fingerprints are known to come from different batches.
 func (f Fingerprint) Differs(other Fingerprint) bool { return f != 0 && other != 0 && f != other }
+
+// Equals reports whether two fingerprints are known to come from the same batch.
+func (f Fingerprint) Equals(other Fingerprint) bool { return f != 0 && f == other }

@@ -173,8 +173,15 @@ func surveyAll(all []*restorer) (surveys []restoreplan.Survey, err error) {
 		if s.Copies, err = partitiondirs.Histories(n.cfg.DirConfig(), n.log, n.images...); err != nil {
 			return nil, fmt.Errorf("%v: %w", n.m, err)
 		}
-		n.traceSurvey(s)
 		surveys = append(surveys, s)
+	}
+	for i, n := range all {
+		s := &surveys[i]
+		s.Samples = restoreplan.SamplesToTake(surveys, s.Node)
+		if err := s.Samples.Take(n.cfg.DirConfig(), s.Copies); err != nil {
+			return nil, fmt.Errorf("%v: %w", n.m, err)
+		}
+		n.traceSurvey(*s)
 	}
 	return surveys, nil
 }
@@ -183,7 +190,7 @@ func (n *restorer) traceSurvey(s restoreplan.Survey) {
 	t, actor := n.m.c.trace, fmt.Sprint("restore ", s.Node)
 	t.add(actor, anyPartition, "has the metadata %+v, and has applied entry %d of term %d", *s.Log, s.Applied, s.AppliedTerm)
 	for _, c := range s.Copies {
-		t.add(actor, anyPartition, "has %s: %+v, committed %d, epochs %v", c.Dir, c.Extent, c.Committed, c.Epochs)
+		t.add(actor, anyPartition, "has %s: %+v, committed %d, epochs %v, samples %v", c.Dir, c.Extent, c.Committed, c.Epochs, s.Samples[c.Dir])
 	}
 }
 

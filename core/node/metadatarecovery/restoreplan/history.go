@@ -78,8 +78,8 @@ type history struct {
 	// firm reports that its partitions win even against later leader epochs. Otherwise it began with the latest restore, so
 	// whatever it has written has the latest epochs.
 	firm bool
-	// overtaken reports that a history which is set aside was the last to continue the store, so the store has its records.
-	overtaken bool
+	// lostStore reports that a history which is set aside was the last to continue the store, so the store has its records.
+	lostStore bool
 	// undecided holds the versions that fit both sides of a store that has gone back. Their nodes may have followed either.
 	undecided branch
 }
@@ -166,7 +166,7 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 		return h, nil
 	}
 	return history{
-		version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true, overtaken: loser.has(h.Node),
+		version: winner.head(), all: all, others: append(h.others, loser), reason: reason, firm: true, lostStore: loser.has(h.Node),
 		undecided: kept.where(func(v version) bool { return !winner.has(v.Node) && !loser.has(v.Node) }),
 	}, nil
 }

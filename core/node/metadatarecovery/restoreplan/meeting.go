@@ -23,6 +23,9 @@ import (
 // retryPause is the time between attempts to reach a node.
 const retryPause = 50 * time.Millisecond
 
+// protocol rises whenever the stages or their messages change. Nodes that differ in it would not arrive at the same plan.
+const protocol = 1
+
 // Hello introduces one run of the command on one node.
 type Hello struct {
 	Cluster string
@@ -36,8 +39,9 @@ type Hello struct {
 	Log         *Position        // nil if the metadata log cannot be read
 	Nodes       map[int32]string // the cluster according to that log, or else to the file; see NodesOf
 
-	Run string           // random; set by NewMeeting
-	Met map[int32]string // the nodes that it has heard from; set by the meeting
+	Protocol int              // set by NewMeeting
+	Run      string           // random; set by NewMeeting
+	Met      map[int32]string // the nodes that it has heard from; set by the meeting
 }
 
 // MeetingConfig configures a [Meeting].
@@ -76,14 +80,15 @@ type Meeting struct {
 // Stage is a point that every node must reach before any continues.
 type Stage int
 
-// The stages, in order.
+// The stages, in order. Their numbers are sent to other nodes; see protocol.
 const (
-	Surveyed Stage = iota
+	Compared Stage = iota
+	SampledToCompare
+	Surveyed
+	SampledToPlan
 	Built
 	Prepared
 	failed // not a stage: the sender has aborted
-	// Compared precedes Surveyed. The numbers are sent to other nodes, so it stays last.
-	Compared
 )
 
 type slot struct {
@@ -112,7 +117,7 @@ func (e *AbsentError) Error() string { return "no answer from " + strings.Join(e
 
 // NewMeeting returns a meeting that already listens for the other nodes.
 func NewMeeting(cfg MeetingConfig) (*Meeting, error) {
-	cfg.Self.Run = rand.Text()
+	cfg.Self.Protocol, cfg.Self.Run = protocol, rand.Text()
 	m := &Meeting{
 		cfg: cfg, met: map[int32]Hello{cfg.Self.Node: cfg.Self}, inbox: map[slot]message{}, problems: map[int32]error{},
 		changed: make(chan struct{}, 1),
@@ -265,6 +270,8 @@ func (m *Meeting) recordHello(h Hello) error {
 			m.fail(fmt.Errorf("node %d arrived after the others had begun", h.Node))
 		}
 		return nil
+	case h.Protocol != self.Protocol:
+		m.fail(fmt.Errorf("%w: nodes %d and %d run different releases of quorate; install the same one on all nodes", ErrDisagree, h.Node, self.Node))
 	case slices.Contains(m.cfg.Without, h.Node):
 		m.fail(fmt.Errorf("%w: node %d takes part, but --without names it", ErrDisagree, h.Node))
 	case h.Options != self.Options:
@@ -307,7 +314,7 @@ func (m *Meeting) receive(msg message) error {
 	defer m.mu.Unlock()
 	defer m.wake()
 	switch h, met := m.met[msg.Node]; {
-	case !met || h.Run != msg.Run || msg.Stage < Surveyed || msg.Stage > Compared:
+	case !met || h.Run != msg.Run || msg.Stage < Compared || msg.Stage > failed:
 		return errors.New("it does not know this run of the command")
 	case msg.Stage == failed:
 		m.fail(fmt.Errorf("node %d failed: %s", msg.Node, msg.Body))

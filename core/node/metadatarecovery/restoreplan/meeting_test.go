@@ -88,3 +88,15 @@ func TestMeeting(t *testing.T) {
 		})
 	}
 }
+
+func TestMeetingRefusesAnotherRelease(t *testing.T) {
+	configs := meetingConfigs(t)
+	configs[0].Linger = 0
+	m, err := NewMeeting(configs[0])
+	must.NoError(t, err)
+	defer m.Close()
+	must.NoError(t, m.recordHello(configs[1].Self)) // it names no protocol
+	if _, err := m.Gather(t.Context()); !errors.Is(err, ErrDisagree) || !strings.Contains(err.Error(), "nodes 2 and 1 run different releases") {
+		t.Errorf("got %v, want a refusal that names both nodes", err)
+	}
+}

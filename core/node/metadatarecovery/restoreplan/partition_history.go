@@ -43,13 +43,18 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		y := b.Epochs[j]
 		// A first mark may be later than the epoch's beginning.
 		beganApart := (i > 0 && x.Start > y.Start) || (j > 0 && y.Start > x.Start)
-		if beganApart || issuedTwice(x.Epoch, a, b) || (x.Start == y.Start && x.First.Differs(y.First)) {
+		batches := compareSamples(x.Epoch, a, b)
+		if beganApart || issuedTwice(x.Epoch, a, b) || batches == clash {
 			parted = clash
 			continue
 		}
-		// Both sides of a store may have used this epoch, and one has deleted the batch that would show it.
-		if a.side != b.side && x.Start != y.Start {
+		// A store that goes back gives out epochs again, and a deletion may have taken the batches that would show it.
+		unproven := batches == unknown && x.Start != y.Start
+		if unproven && a.side != b.side {
 			return clash, 0
+		}
+		if unproven && (a.onPlugin || b.onPlugin) && overlapIn(x.Epoch, a, b) == nil {
+			continue
 		}
 		shared = min(a.endOfMark(i), b.endOfMark(j))
 		if shared == min(a.End, b.End) && parted != clash {

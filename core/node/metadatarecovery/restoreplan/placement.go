@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 type partitionID struct {
@@ -19,9 +20,11 @@ type partitionID struct {
 type nodeCopy struct {
 	node int32
 	partitiondirs.Copy
+	samples     []log.Sample
 	incarnation string // of the node
 	brokerEpoch int64  // of the node's metadata; see Position
 	excluded    bool   // the node has followed a history that is set aside
+	onPlugin    bool   // the node's own metadata has the partition there, so its log may have been in a store
 	// side matters because a store that has gone back gives out leader epochs again. It is keptSide unless the kept history has
 	// a replica that may lead.
 	side side
@@ -37,7 +40,8 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 		brokerEpoch := cmp.Or(s.Log, &Position{}).BrokerEpoch
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
-			own := nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded}
+			own := nodeCopy{node: s.Node, Copy: c, samples: s.Samples[c.Dir], incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded}
+			own.onPlugin = kept.partitionOn(s.Node, id) != nil
 			if side != keptSide && kept.hasCandidate(surveys, id) {
 				own.side = side
 			}

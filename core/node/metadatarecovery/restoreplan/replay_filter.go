@@ -52,13 +52,14 @@ func (c *Comparison) ReplayFilter(node int32) (func(partitiondirs.Sink) partitio
 func (s settled) judge(b record.Batch) (superseded, foreign bool) {
 	base := b.BaseOffset()
 	for _, m := range slices.Backward(s.epochs) {
-		if base >= s.end || m.Start > base {
+		isFirst := log.Sample{Epoch: m.Epoch, Offset: m.Start}.IsIn(b) // after a deletion, it may begin before the mark
+		if base >= s.end || m.Start > base && !isFirst {
 			continue
 		}
 		if b.LeaderEpoch() != m.Epoch {
 			return b.LeaderEpoch() < m.Epoch, b.LeaderEpoch() > m.Epoch
 		}
-		return false, base == m.Start && m.First.Differs(log.FingerprintOf(b))
+		return false, isFirst && m.First.Differs(log.FingerprintOf(b))
 	}
 	return false, false
 }
@@ -105,8 +106,8 @@ func (t contest) settledOn(node int32, v verdict) settled {
 	// A store prefers the later epoch. A loser may complete its own history, which is then set aside.
 	againstStore := slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole || l.LastEpoch > v.best.LastEpoch })
 	// A crash may have taken the other history from every copy, so that only the store and the metadata still show it.
-	overtaken := t.kept.overtaken && !own.excluded
-	if (againstStore || overtaken) && !own.forksFrom(v.best) {
+	storeIsForeign := t.kept.lostStore && !own.excluded
+	if (againstStore || storeIsForeign) && !own.forksFrom(v.best) {
 		return v.best.wholeHistory()
 	}
 	if own.isEmptied() {

@@ -18,6 +18,8 @@ type Survey struct {
 	ReplicaAddress string
 	Clock          time.Time
 	Copies         []partitiondirs.Copy
+	// Samples follow in a second exchange; see [SamplesToTake].
+	Samples partitiondirs.Samples `json:"-"`
 	// Oldest has, by the directory of a copy, the timestamp from which retention ages its oldest segment.
 	Oldest map[string]int64 `json:",omitempty"`
 	// Defaults holds the result of [RetentionDefaults] for the node's config file.

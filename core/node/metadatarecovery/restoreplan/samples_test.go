@@ -1,0 +1,117 @@
+package restoreplan
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
+)
+
+// sampled returns surveys whose metadata shows no fork. Node 1 has other batches than the rest from offset parting on.
+func sampled(t *testing.T, img *metadata.Image, parting int64, copies ...nodeCopy) []Survey {
+	t.Helper()
+	fingerprint := func(node int32, offset int64) log.Fingerprint {
+		if node == 1 && offset >= parting {
+			return log.Fingerprint(100 + offset)
+		}
+		return log.Fingerprint(1 + offset)
+	}
+	for _, c := range copies {
+		for i, m := range c.Epochs {
+			c.Epochs[i].First = fingerprint(c.node, m.Start)
+		}
+	}
+	surveys := surveysOf(t, []int32{1, 2, 3}, img, copies...)
+	for i := range surveys {
+		s := &surveys[i]
+		s.Samples = SamplesToTake(surveys, s.Node)
+		for _, samples := range s.Samples {
+			for j := range samples {
+				samples[j].Fingerprint = fingerprint(s.Node, samples[j].Offset)
+			}
+		}
+	}
+	return surveys
+}
+
+// A store has given out leader epoch 2 twice, and only the batches show it.
+func TestBatchesShowARepeatedEpoch(t *testing.T) {
+	const never = 1000
+	for name, tt := range map[string]struct {
+		first   nodeCopy
+		parting int64
+		end     int64 // of the other nodes, whose epoch 2 begins at offset 5
+		want    string
+	}{
+		"a trim has taken its first batch": {logOf(1, 19, 2, 7), 5, 19, "[2 3] unclean, 1 loses 7-19 whole"},
+		"the majority has less":            {logOf(1, 19, 2, 7), 5, 12, "[2 3] unclean, 1 loses 7-19 whole"},
+		"the majority has more":            {logOf(1, 12, 2, 7), 5, 19, "[2 3] unclean, 1 loses 7-12 whole"},
+		"they have one offset in common":   {logOf(1, 19, 2, 7), 5, 8, "[2 3] unclean, 1 loses 7-19 whole"},
+		"a later epoch follows it":         {logOf(1, 19, 2, 7, 3, 12), 5, 12, "[2 3] unclean, 1 loses 7-19 whole"},
+		"its first batch was sent to both": {logOf(1, 19, 1, 0, 2, 5), 6, 19, "[2 3] unclean, 1 loses 5-19 whole"},
+		"the batches are the same":         {logOf(1, 19, 2, 7), never, 19, "[1 2 3], 2 deletes 7, 3 deletes 7"},
+		"the others are only behind":       {logOf(1, 19, 2, 7), never, 12, "[1]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			img := imageOf(t, onPlugin()...)
+			surveys := sampled(t, img, tt.parting, tt.first, logOf(2, tt.end, 1, 0, 2, 5), logOf(3, tt.end, 1, 0, 2, 5))
+			plan, err := NewPlan(Input{File: img, Surveys: surveys})
+			must.NoError(t, err)
+			if got := outcomeOf(plan, ordersID, "orders-0"); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestARepeatedEpochWithoutAMajorityIsRefused(t *testing.T) {
+	img := imageOf(t, onPlugin()...)
+	_, err := NewPlan(Input{File: img, Surveys: sampled(t, img, 5, logOf(1, 19, 2, 7), logOf(2, 19, 1, 0, 2, 5))})
+	if !errors.Is(err, ErrTwoHistories) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+// Node 1 has deleted all that the others have of epoch 2. On a store, it may have had other records there.
+func TestAnEpochWithoutACommonBatch(t *testing.T) {
+	onISR := orders(2, []int32{1, 2, 3}, 1, 2, 3)
+	for name, tt := range map[string]struct {
+		records []metadata.Record
+		others  []int64 // their epochs, up to offset 12
+		want    string
+	}{
+		"on a plugin":            {onPlugin(), []int64{2, 5}, "[1] unclean [{orders-0 [1] 2 5 12} {orders-0 [1] 3 5 12}] []"},
+		"on in-sync replicas":    {onISR, []int64{2, 5}, "[1] [] []"},
+		"the others have led on": {onPlugin(), []int64{2, 5, 3, 9}, "[2 3] unclean, 1 loses 13-19 [] [{orders-0 1 5 9}]"},
+	} {
+		img := imageOf(t, tt.records...)
+		plan, err := NewPlan(Input{File: img, Surveys: sampled(t, img, 5, logOf(1, 19, 2, 13), logOf(2, 12, tt.others...), logOf(3, 12, tt.others...))})
+		must.NoError(t, err)
+		report := plan.Report(2)
+		if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", report.Overtaken, report.Doubts); got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// The kept log begins at offset 7, in the middle of the store's batch.
+func TestABatchAroundTheStartShowsAnotherHistory(t *testing.T) {
+	builder := record.NewBuilder()
+	for range 4 {
+		builder.Add(1000, nil, []byte("value"))
+	}
+	batch := record.Batch(builder.Bytes())
+	batch.SetBaseOffset(5)
+	batch.SetLeaderEpoch(2)
+	same := log.FingerprintOf(batch)
+	for first, want := range map[log.Fingerprint]bool{same: false, same + 1: true} {
+		kept := settled{[]log.EpochMark{{Epoch: 2, Start: 7, First: first}}, 19}
+		if _, foreign := kept.judge(batch); foreign != want {
+			t.Errorf("the batch is from another history: %t, want %t", foreign, want)
+		}
+	}
+}

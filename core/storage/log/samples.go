@@ -1,0 +1,38 @@
+package log
+
+import (
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// A Sample is the fingerprint of the batch that holds an offset in a leader epoch. Two logs that have used the epoch for
+// different records have different samples.
+type Sample struct {
+	Epoch       int32
+	Offset      int64
+	Fingerprint Fingerprint `json:",omitempty"`
+}
+
+// IsIn reports whether b has the sample's epoch and offset.
+func (s Sample) IsIn(b record.Batch) bool {
+	return b.LeaderEpoch() == s.Epoch && b.BaseOffset() <= s.Offset && s.Offset <= b.LastOffset()
+}
+
+// Take sets the fingerprint if b has the sample's epoch and offset.
+func (s *Sample) Take(b record.Batch) {
+	if s.IsIn(b) {
+		s.Fingerprint = FingerprintOf(b)
+	}
+}
+
+// ReadSamples takes the samples that it finds in a log that is not open, without changing it.
+func ReadSamples(fsys disk.FS, dir string, samples []Sample) error {
+	headers, err := newHeaderReader(fsys, dir)
+	if err != nil {
+		return err
+	}
+	for i, s := range samples {
+		headers.visit(s.Offset, s.Offset+1, samples[i].Take)
+	}
+	return nil
+}
