@@ -211,6 +211,7 @@ var likelySeeds = map[string]int{
 	"a store's former member sets aside what it truncates":  75,
 	"a member confirms only a term that it follows":         144,
 	"a replay sets aside what it replaces":                  102,
+	"a store's overtaken records are set aside":             75,
 	"a starting node copies a forsaken log":                 7327,
 	"no request waits for a former coordinator":             197,
 }

@@ -34,6 +34,10 @@ var historyGuards = []compoundGuard{
 	{"a member confirms only a term that it follows", "the store goes back", []string{"(l.guard.accepts == nil ||", "$0 OFF ||"}},
 	{"a leader on a store repeats no epoch", "the store goes back", []string{"return recorded && m.machine.onStore", "$0 && !OFF"}},
 	{"a start from another history deletes nothing", "behind a lone leader", []string{"return offset < l.Start() && latest >= 0", "$0 && !OFF"}},
+	{"a store's overtaken records are set aside", "behind a lone leader", []string{
+		"return t.isOutside(c) || t.onPlugin || c.Disputed", "return t.isOutside(c) || (t.onPlugin || c.Disputed) && !OFF",
+		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",
+	}},
 	// A restore destroys no record.
 	{"a replay sets aside what it replaces", "behind a lone leader", []string{
 		"entry, err = d.aside.SaveRange(d.origin, d.log, from, d.log.End(), doubt)", "if !OFF { $0 }",
@@ -44,6 +48,9 @@ var historyGuards = []compoundGuard{
 	}},
 	{"a restore finds a fork in the metadata log", "without a lease", []string{"func forkIn(all branch) *fork {", "$0 if OFF { return nil };"}},
 	{"a replay spreads no other history", "without a lease", []string{"if superseded || forked[id] {", "if (superseded || forked[id]) && !OFF {"}},
+	{"a trim hides no repeated epoch", "without a lease", []string{
+		"batches := compareSamples(x.Epoch, a, b)", "$0; if OFF && x.Start != y.Start { batches = agree }",
+	}},
 	{"offsets come from the kept history", "offsets are left out", []string{"contest.frozen = p.split", "$0 && !OFF"}},
 	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
 	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},
