@@ -82,6 +82,9 @@ func TestDiagnose(t *testing.T) {
 		{"a firewall that rejects", 3, func(c *cluster) { c.block(Refused, 1, 2, 3) }, []string{
 			"port 1 [2 3]: nodes 2 and 3 cannot reach node 1 at n1:7001 (connection refused), its cluster port",
 		}},
+		{"a stopped voter is not registered, so nobody has asked it", 3, func(c *cluster) { c.cut(Refused, 1, 2, 3); delete(c.Views, 1) }, []string{
+			"down 1 [2 3]: node 1 does not answer: nodes 2 and 3 cannot reach node 1 at n1:7001 (connection refused)",
+		}},
 		{"two blocked ports do not blame the third node", 3, func(c *cluster) { c.block(Silent, 1, 2, 3); c.block(Silent, 2, 1, 3) }, []string{
 			blocked, "port 2 [1 3]: nodes 1 and 3 cannot reach node 2 at n2:7001, its cluster port",
 		}},

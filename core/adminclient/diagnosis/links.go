@@ -85,11 +85,13 @@ func (d *diagnosis) predatesStart(l Link) bool {
 
 func (d *diagnosis) findDown(all edges) edges {
 	left := all
-	for _, node := range slices.Sorted(slices.Values(d.Unanswered)) {
+	for _, node := range all.ends(-1) {
 		in := all.to(node)
+		// A voter that is no longer a registered broker has not been asked.
+		silent := slices.Contains(d.Unanswered, node) || in.are(Refused)
 		// A broker that relays the questions and hears nobody is more likely cut off than the last one running.
 		alone := d.Relayed && len(d.Views) == 1 && all.mostlyFail(all.dialler()) && !in.are(Refused)
-		if len(in) > 0 && !d.Runs(node) && !alone {
+		if len(in) > 0 && silent && !d.Runs(node) && !alone {
 			d.add(downCause(in, d.Relayed, d.lacksStore()))
 			left = left.without(node)
 		}
