@@ -18,8 +18,12 @@ const installJava = "install Java 25, such as Debian's openjdk-25-jdk-headless"
 
 // jvmArgs returns the arguments of a JVM tuned for startup time rather than speed.
 func jvmArgs(classPath string, args ...string) []string {
-	const quiet = "--sun-misc-unsafe-memory-access=allow" // Kafka uses that class, and the JVM's warning would mix with a tool's output
-	return append([]string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", quiet, "-cp", classPath}, args...)
+	return append([]string{
+		"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		// Kafka uses Unsafe and native codecs, and the JVM's warnings would mix with a tool's output.
+		"--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED",
+		"-cp", classPath,
+	}, args...)
 }
 
 // compile compiles a file from the java directory into dir, and returns a class path with it and
