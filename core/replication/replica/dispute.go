@@ -20,11 +20,10 @@ func (d *dispute) enterEpoch() {
 // begin durably records that the leader lacks committed records. The evidence does not last: the leader may write
 // other records at those offsets, and delete them again.
 func (d *dispute) begin() error {
-	if d.open {
-		return nil
+	if !d.open {
+		d.note()
 	}
-	d.note()
-	return d.replica.host.risks.Save()
+	return d.replica.host.risks.SaveDisputes()
 }
 
 // note is begin without waiting for the disk.

@@ -162,3 +162,14 @@ func TestADisputeIsSavedBeforeTheFirstCommit(t *testing.T) {
 		}
 	})
 }
+
+func TestBeginningAnOpenDisputeSavesIt(t *testing.T) {
+	asCarried(t, func(t *testing.T, p fixture, c carried) {
+		c.Show(loglet.View{Terms: 1, Leader: 2, OnStore: true})
+		before := p.host.risks.DiskEpoch()
+		p.must(c.attached(func(r *onLoglet) error { return r.dispute.begin() }))
+		if p.host.risks.DiskEpoch() == before {
+			t.Error("the dispute is not on the disk")
+		}
+	})
+}
