@@ -17,7 +17,7 @@ import (
 type kinship int
 
 const (
-	unknown kinship = iota // the logs have no offset in common
+	unknown kinship = iota // the logs have no batch left that could be compared
 	agree                  // one continues the other
 	differ
 	// clash is like differ, but both have used one leader epoch for different records. A follower cannot notice that.
@@ -48,19 +48,22 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 			parted = clash
 			continue
 		}
-		// A store that goes back gives out epochs again, and a deletion may have taken the batches that would show it.
-		unproven := batches == unknown && x.Start != y.Start
-		if unproven && a.side != b.side {
+		// A store that goes back gives out epochs again, and a deletion or compaction may have taken the batches that would show it.
+		if batches == unknown && a.side != b.side {
 			return clash, 0
 		}
-		if unproven && (a.onPlugin || b.onPlugin) && overlapIn(x.Epoch, a, b) == nil {
+		unproven := batches == unknown && (a.onPlugin || b.onPlugin)
+		if unproven && x.Start != y.Start && overlapIn(x.Epoch, a, b) == nil {
 			continue
 		}
 		shared = min(a.endOfMark(i), b.endOfMark(j))
-		if shared == min(a.End, b.End) && parted != clash {
-			return agree, shared
+		switch {
+		case shared < min(a.End, b.End) || parted == clash:
+			return parted, shared
+		case unproven && a.End != b.End:
+			return unknown, 0
 		}
-		return parted, shared
+		return agree, shared
 	}
 	if a.End > b.End {
 		a, b = b, a
@@ -159,7 +162,7 @@ type loser struct {
 	// whole reports that the restore sets the directory aside, because a follower or an election could mistake its records for
 	// the partition's. Otherwise the replica sets them aside when it begins to follow.
 	whole bool
-	// overtaken reports that it ends before the kept records begin, and that nothing shows another history.
+	// overtaken reports that the kept copy has deleted or compacted its last records, and that nothing shows another history.
 	overtaken bool
 }
 
@@ -251,8 +254,9 @@ func (t contest) decide() (verdict, error) {
 		case t.loses(c, best):
 			// A repeated restore no longer sees whose history a copy is, and could take an unrelated one for a continuation.
 			mayReturn := k == unknown && (t.frozen || c.Start >= best.End)
-			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch || mayReturn
-			overtaken := k == unknown && c.End <= best.Start && !t.apart(c, best)
+			passesForPrefix := k == agree || k == unknown && max(c.Start, best.Start) < min(c.End, best.End)
+			whole := k == clash || passesForPrefix || c.LastEpoch == best.LastEpoch || mayReturn
+			overtaken := k == unknown && c.End <= best.End && !t.apart(c, best)
 			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best), overtaken: overtaken})
 		case c.isEmptied() && c.wouldUnseat(best):
 			v.losers = append(v.losers, loser{nodeCopy: c, from: c.End, whole: true})

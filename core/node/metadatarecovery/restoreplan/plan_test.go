@@ -76,7 +76,7 @@ func surveysOf(t *testing.T, nodes []int32, present *metadata.Image, copies ...n
 		must.NoError(t, present.WriteSnapshot(&b))
 		surveys[0].Log, surveys[0].Metadata = &Position{}, b.Bytes()
 	}
-	return surveys
+	return withSamples(surveys)
 }
 
 func TestPlacement(t *testing.T) {

@@ -30,7 +30,7 @@ type Report struct {
 	Others []OtherHistory `json:"other_histories"`
 	// Diverged lists the records of other histories that are set aside, on all nodes.
 	Diverged []Divergence `json:"diverged_records"`
-	// Overtaken lists the replicas that end before the kept records begin, and may have records that a store has lost. They
+	// Overtaken lists the replicas whose last records the others have deleted or compacted. A store may have lost those, so they
 	// are set aside, although they have probably just missed a deletion.
 	Overtaken []Divergence `json:"overtaken_records"`
 	// Doubts lists the records that stay, although another history may have deleted them.

@@ -37,8 +37,7 @@ func (c nodeCopy) addSamples(wanted partitiondirs.Samples, other nodeCopy) {
 	}
 }
 
-// overlapIn returns the first and the last offset that both copies have in a leader epoch, or nil if there is none. The
-// first alone would not do, because a producer may have sent its batch again to the other leader.
+// overlapIn returns the first and the last offset that both copies have in a leader epoch, or nil if there is none.
 func overlapIn(epoch int32, a, b nodeCopy) []log.Sample {
 	i, j := a.markOf(epoch), b.markOf(epoch)
 	if i < 0 || j < 0 {
@@ -51,18 +50,20 @@ func overlapIn(epoch int32, a, b nodeCopy) []log.Sample {
 	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last}}
 }
 
-// compareSamples returns what the copies' batches say about one leader epoch: agree, clash or unknown.
+// compareSamples returns what the copies' batches say about one leader epoch: agree, clash or unknown. Only the last batch
+// can show that they agree, because a producer may have sent the first one to both leaders.
 func compareSamples(epoch int32, a, b nodeCopy) kinship {
-	k := unknown
+	var x, y log.Fingerprint
 	for _, at := range overlapIn(epoch, a, b) {
-		switch x, y := a.fingerprintAt(at), b.fingerprintAt(at); {
-		case x.Differs(y):
+		x, y = a.fingerprintAt(at), b.fingerprintAt(at)
+		if x.Differs(y) {
 			return clash
-		case x.Equals(y):
-			k = agree
 		}
 	}
-	return k
+	if x.Equals(y) {
+		return agree
+	}
+	return unknown
 }
 
 // fingerprintAt needs an epoch that c has.

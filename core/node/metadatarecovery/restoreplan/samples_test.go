@@ -11,6 +11,20 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
+// withSamples takes the samples of logs in which all batches of an epoch have the fingerprint of its first.
+func withSamples(surveys []Survey) []Survey {
+	for i := range surveys {
+		s := &surveys[i]
+		s.Samples = SamplesToTake(surveys, s.Node)
+		for _, c := range s.Copies {
+			for j, sample := range s.Samples[c.Dir] {
+				s.Samples[c.Dir][j].Fingerprint = c.Epochs[nodeCopy{Copy: c}.markOf(sample.Epoch)].First
+			}
+		}
+	}
+	return surveys
+}
+
 // sampled returns surveys whose metadata shows no fork. Node 1 has other batches than the rest from offset parting on.
 func sampled(t *testing.T, img *metadata.Image, parting int64, copies ...nodeCopy) []Survey {
 	t.Helper()
@@ -26,9 +40,7 @@ func sampled(t *testing.T, img *metadata.Image, parting int64, copies ...nodeCop
 		}
 	}
 	surveys := surveysOf(t, []int32{1, 2, 3}, img, copies...)
-	for i := range surveys {
-		s := &surveys[i]
-		s.Samples = SamplesToTake(surveys, s.Node)
+	for _, s := range surveys {
 		for _, samples := range s.Samples {
 			for j := range samples {
 				samples[j].Fingerprint = fingerprint(s.Node, samples[j].Offset)
@@ -112,6 +124,53 @@ func TestABatchAroundTheStartShowsAnotherHistory(t *testing.T) {
 		kept := settled{[]log.EpochMark{{Epoch: 2, Start: 7, First: first}}, 19}
 		if _, foreign := kept.judge(batch); foreign != want {
 			t.Errorf("the batch is from another history: %t, want %t", foreign, want)
+		}
+	}
+}
+
+// compacted takes the fingerprints from node 1's batches in epoch 2, except the first one if that is to stay.
+func compacted(surveys []Survey, firstStays bool) []Survey {
+	for _, samples := range surveys[0].Samples {
+		for i, s := range samples {
+			if s.Epoch == 2 {
+				samples[i].Fingerprint = 0
+			}
+		}
+	}
+	if !firstStays {
+		surveys[0].Copies[0].Epochs[1].First = 0
+	}
+	return surveys
+}
+
+// Node 1 has compacted the last batch that the others have, so nothing shows whether it had the same records there.
+func TestCompactionHidesNoRepeatedEpoch(t *testing.T) {
+	const setAside = "[1] unclean [{orders-0 [1] 2 0 12} {orders-0 [1] 3 0 12}] 1"
+	for name, tt := range map[string]struct {
+		records            []metadata.Record
+		first              nodeCopy
+		firstStays, forked bool
+		want               string
+	}{
+		"on a plugin":                      {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), want: setAside},
+		"its first batch was sent to both": {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), firstStays: true, want: setAside},
+		"a later epoch follows":            {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5, 3, 15), want: setAside},
+		"the metadata shows the fork":      {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), forked: true, want: "[2 3] unclean, 1 loses 0-19 whole [] 0"},
+		"on in-sync replicas":              {records: orders(2, []int32{1, 2, 3}, 1, 2, 3), first: logOf(1, 19, 1, 0, 2, 5), want: "[1] [] 0"},
+	} {
+		img := imageOf(t, tt.records...)
+		surveys := compacted(sampled(t, img, 6, tt.first, logOf(2, 12, 1, 0, 2, 5), logOf(3, 12, 1, 0, 2, 5)), tt.firstStays)
+		if tt.forked {
+			for i, s := range []Survey{holding(t, 1, img, 3, 45), holding(t, 2, img, 2, 46), holding(t, 3, img, 2, 46)} {
+				s.Copies, s.Samples = surveys[i].Copies, surveys[i].Samples
+				surveys[i] = s
+			}
+		}
+		plan, err := NewPlan(Input{File: img, Surveys: surveys})
+		must.NoError(t, err)
+		report := plan.Report(2)
+		if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", report.Overtaken, len(report.SetAside)); got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
 	}
 }
