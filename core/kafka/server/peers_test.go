@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // served sends a request and waits for its response.
@@ -41,6 +43,8 @@ func TestLeastRecentlyUsedPeerIsDisplaced(t *testing.T) {
 	h := start(t, func(c *Config) { c.MaxClusterConnections, c.HandshakeTimeout = 12, time.Hour })
 	h.SetBrokers(2)
 	busy, leaked := h.dial(t, "cluster").asBroker(), h.dial(t, "cluster").asBroker()
+	// A connection counts as used a moment after its response is sent.
+	must.Eventually(t, "both requests finished", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
 	const beyond = 5
 	for range 2*connectionsPerBroker - 2 + beyond {
 		busy.asBroker()
