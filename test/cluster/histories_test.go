@@ -172,6 +172,50 @@ func TestRestoreComparesTheBatchesAfterATrim(t *testing.T) {
 	c.wantValuesAside(ctx, c.Node(1), "orders", other)
 }
 
+// rewriteCompacted replaces a stopped node's replica of orders with ten records, and compacts them. Each batch has two values
+// of one key, so that all are rewritten. It returns the values that remain.
+func rewriteCompacted(t *testing.T, n *lab.Node, written time.Time, prefix string) (values []string) {
+	t.Helper()
+	l, err := log.Open(filepath.Join(n.DataDir(), "orders-0"), log.DefaultConfig(), slog.New(slog.DiscardHandler))
+	must.NoError(t, err)
+	epoch := l.EpochAt(0)
+	must.NoError(t, l.Truncate(0))
+	for key := range 5 {
+		values = append(values, fmt.Sprint(prefix, key))
+		b := record.NewBuilder()
+		b.Add(written.UnixMilli(), fmt.Append(nil, key), make([]byte, 20<<10)) // a smaller segment is not compacted at once
+		b.Add(written.UnixMilli(), fmt.Append(nil, key), []byte(values[key]))
+		_, err := l.AppendAsLeader(epoch, b.Bytes(), log.AppendOptions{})
+		must.NoError(t, err)
+	}
+	stats, err := l.Clean(t.Context(), log.CleanPolicy{UpTo: 10, Urgent: true, MapBytes: 1 << 20})
+	must.NoError(t, err, l.Close())
+	if stats.RecordsKept != 5 {
+		t.Fatalf("compaction has kept %d records, want 5", stats.RecordsKept)
+	}
+	return values
+}
+
+// The copies have the same epochs, offsets and timestamps, and compaction has rewritten every batch.
+//
+//test:long
+func TestRestoreComparesCompactedCopies(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	stopTogether(ctx, t, c.Cluster)
+	now := time.Now()
+	other := rewriteCompacted(t, c.Node(1), now, "other")
+	rewriteCompacted(t, c.Node(2), now, "kept")
+	kept := rewriteCompacted(t, c.Node(3), now, "kept")
+
+	offline(ctx, t, c.Nodes(), 0, "0-9", "snapshot", "restore")
+	must.NoError(t, c.Start(ctx))
+	c.wantValues(ctx, "orders", kept)
+	must.NoError(t, c.AwaitSameLogs(ctx, "orders"))
+	c.wantValuesAside(ctx, c.Node(1), "orders", other)
+}
+
 // Node 1 has the offsets of some groups, but not the last 50 records that they have read. Two have committed no leader epoch.
 //
 //test:long

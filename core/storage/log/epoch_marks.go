@@ -66,6 +66,8 @@ type headerReader struct {
 	fsys  disk.FS
 	dir   string
 	bases []int64
+	// withRecords makes visit pass on whole batches.
+	withRecords bool
 }
 
 func newHeaderReader(fsys disk.FS, dir string) (headerReader, error) {
@@ -92,13 +94,19 @@ func (r headerReader) visit(from, end int64, take func(record.Batch)) {
 			defer s.Release()
 			s.Pos = r.positionBefore(s, base, from)
 			for {
-				b, _, err := s.Next()
+				b, at, err := s.Next()
 				if err != nil || b == nil || b.BaseOffset() >= end {
 					return err
 				}
-				if b.LastOffset() >= from {
-					take(b)
+				if b.LastOffset() < from {
+					continue
 				}
+				if r.withRecords {
+					if b, err = s.Bytes(at, b.Size()); err != nil {
+						return err
+					}
+				}
+				take(b)
 			}
 		})
 	}

@@ -69,10 +69,16 @@ func TestSamplesNeedTheEpochAndAnyOffsetOfABatch(t *testing.T) {
 		prints = append(prints, FingerprintOf(b))
 	}
 	must.NoError(t, l.Close())
-	want := []Sample{{0, 0, prints[0]}, {1, 4, prints[1]}, {2, 11, prints[2]}, {0, 4, 0}, {2, 12, 0}}
+	want := []Sample{
+		{Epoch: 0, Offset: 0, Fingerprint: prints[0]},
+		{Epoch: 1, Offset: 4, Fingerprint: prints[1]},
+		{Epoch: 2, Offset: 11, Fingerprint: prints[2], Last: true, Residue: ResidueOf(batchOf(5, "r", 1))},
+		{Epoch: 0, Offset: 4},
+		{Epoch: 2, Offset: 12},
+	}
 	got := slices.Clone(want)
 	for i := range got {
-		got[i].Fingerprint = 0
+		got[i].Fingerprint, got[i].Residue = 0, 0
 	}
 	if err := ReadSamples(disk.OS{}, dir, got); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)

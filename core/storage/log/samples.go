@@ -8,9 +8,12 @@ import (
 // A Sample is the fingerprint of the batch that holds an offset in a leader epoch. Two logs that have used the epoch for
 // different records have different samples.
 type Sample struct {
-	Epoch       int32
-	Offset      int64
+	Epoch  int32
+	Offset int64
+	// Last marks the last offset of the log. Only such a sample gets a Residue.
+	Last        bool        `json:",omitempty"`
 	Fingerprint Fingerprint `json:",omitempty"`
+	Residue     Fingerprint `json:",omitempty"`
 }
 
 // IsIn reports whether b has the sample's epoch and offset.
@@ -18,10 +21,14 @@ func (s Sample) IsIn(b record.Batch) bool {
 	return b.LeaderEpoch() == s.Epoch && b.BaseOffset() <= s.Offset && s.Offset <= b.LastOffset()
 }
 
-// Take sets the fingerprint if b has the sample's epoch and offset.
+// Take sets the fingerprints if b has the sample's epoch and offset. A header is enough, except for the last sample.
 func (s *Sample) Take(b record.Batch) {
-	if s.IsIn(b) {
-		s.Fingerprint = FingerprintOf(b)
+	if !s.IsIn(b) {
+		return
+	}
+	s.Fingerprint = FingerprintOf(b)
+	if s.Last {
+		s.Residue = ResidueOf(b)
 	}
 }
 
@@ -32,6 +39,7 @@ func ReadSamples(fsys disk.FS, dir string, samples []Sample) error {
 		return err
 	}
 	for i, s := range samples {
+		headers.withRecords = s.Last
 		headers.visit(s.Offset, s.Offset+1, samples[i].Take)
 	}
 	return nil

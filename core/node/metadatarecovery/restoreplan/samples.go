@@ -30,7 +30,7 @@ func SamplesToTake(surveys []Survey, node int32) partitiondirs.Samples {
 func (c nodeCopy) addSamples(wanted partitiondirs.Samples, other nodeCopy) {
 	for _, m := range c.Epochs {
 		for _, s := range overlapIn(m.Epoch, c, other) {
-			if s.Offset != m.Start && !slices.Contains(wanted[c.Dir], s) {
+			if (s.Last || s.Offset != m.Start) && !slices.Contains(wanted[c.Dir], s) {
 				wanted[c.Dir] = append(wanted[c.Dir], s)
 			}
 		}
@@ -47,34 +47,40 @@ func overlapIn(epoch int32, a, b nodeCopy) []log.Sample {
 	if first > last {
 		return nil
 	}
-	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last}}
+	bothEnd := last+1 == a.End && last+1 == b.End
+	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last, Last: bothEnd}}
 }
 
 // compareSamples returns what the copies' batches say about one leader epoch: agree, clash or unknown. Only the last batch
 // can show that they agree, because a producer may have sent the first one to both leaders.
 func compareSamples(epoch int32, a, b nodeCopy) kinship {
-	var x, y log.Fingerprint
+	var x, y log.Sample
 	for _, at := range overlapIn(epoch, a, b) {
-		x, y = a.fingerprintAt(at), b.fingerprintAt(at)
-		if x.Differs(y) {
+		x, y = a.sampleAt(at), b.sampleAt(at)
+		if x.Fingerprint.Differs(y.Fingerprint) {
 			return clash
 		}
 	}
-	if x.Equals(y) {
+	switch {
+	case x.Fingerprint.Equals(y.Fingerprint), x.Residue.Equals(y.Residue):
 		return agree
+	case x.Residue.Differs(y.Residue):
+		return clash
+	case x.Last && y.Last && a.node != b.node && (a.onPlugin || b.onPlugin): // one is unreadable, and both would be in sync
+		return clash
 	}
 	return unknown
 }
 
-// fingerprintAt needs an epoch that c has.
-func (c nodeCopy) fingerprintAt(at log.Sample) log.Fingerprint {
-	if m := c.Epochs[c.markOf(at.Epoch)]; m.Start == at.Offset {
-		return m.First
-	}
+// sampleAt returns what c's samples or marks say about an offset. It needs an epoch that c has.
+func (c nodeCopy) sampleAt(at log.Sample) log.Sample {
 	for _, s := range c.samples {
-		if s.Epoch == at.Epoch && s.Offset == at.Offset {
-			return s.Fingerprint
+		if s.Epoch == at.Epoch && s.Offset == at.Offset && s.Last == at.Last {
+			return s
 		}
 	}
-	return 0
+	if m := c.Epochs[c.markOf(at.Epoch)]; m.Start == at.Offset {
+		return log.Sample{Fingerprint: m.First}
+	}
+	return log.Sample{}
 }

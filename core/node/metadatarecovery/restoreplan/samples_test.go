@@ -174,3 +174,47 @@ func TestCompactionHidesNoRepeatedEpoch(t *testing.T) {
 		}
 	}
 }
+
+// All copies end at the same offset, and compaction has rewritten the batches that they compare.
+func TestCompactedCopiesOfOneLength(t *testing.T) {
+	const same, other, unreadable log.Fingerprint = 1, 2, 0
+	onISR := orders(2, []int32{1, 2, 3}, 1, 2, 3)
+	for name, tt := range map[string]struct {
+		records  []metadata.Record
+		first    int64 // the start of the last epoch
+		residues []log.Fingerprint
+		want     string
+	}{
+		"an idle topic":                     {onPlugin(), 5, []log.Fingerprint{same, same, same}, "[1 2 3]"},
+		"one has other records":             {onPlugin(), 5, []log.Fingerprint{other, same, same}, "[2 3] unclean, 1 loses 5-12 whole"},
+		"the epoch has a single record":     {onPlugin(), 11, []log.Fingerprint{other, same, same}, "[2 3] unclean, 1 loses 11-12 whole"},
+		"other records on in-sync replicas": {onISR, 5, []log.Fingerprint{other, same, same}, "[2 3] unclean, 1 loses 5-12 whole"},
+		"one against one":                   {onPlugin(), 5, []log.Fingerprint{other, same}, "refused"},
+		"one is damaged":                    {onPlugin(), 5, []log.Fingerprint{unreadable, same, same}, "[2 3] unclean, 1 loses 5-12 whole"},
+		"damage on in-sync replicas":        {onISR, 5, []log.Fingerprint{unreadable, same, same}, "[1 2 3]"},
+	} {
+		img := imageOf(t, tt.records...)
+		var copies []nodeCopy
+		for i := range tt.residues {
+			copies = append(copies, logOf(int32(i+1), 12, 1, 0, 2, tt.first))
+		}
+		surveys := sampled(t, img, 1000, copies...)
+		for i, residue := range tt.residues {
+			surveys[i].Copies[0].Epochs[1].First = 0
+			samples := surveys[i].Samples["orders-0"]
+			for j, s := range samples {
+				if s.Last {
+					samples[j].Fingerprint, samples[j].Residue = 0, residue
+				}
+			}
+		}
+		got := "refused"
+		if plan, err := NewPlan(Input{File: img, Surveys: surveys}); !errors.Is(err, ErrTwoHistories) {
+			must.NoError(t, err)
+			got = outcomeOf(plan, ordersID, "orders-0")
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
