@@ -22,6 +22,7 @@ type produceAPI struct {
 	quotas         *throttler
 	log            *slog.Logger
 	quiet          logratelimit.Limiter
+	refusals       refusals
 	requestTimeout time.Duration
 }
 

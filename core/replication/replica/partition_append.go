@@ -139,6 +139,9 @@ func (p *Partition) InTransaction(producerID int64, epoch int16) bool {
 	return p.log.InTransaction(producerID, epoch)
 }
 
+// KnowsProducer reports whether the log checks the sequence of a producer's next batch.
+func (p *Partition) KnowsProducer(producerID int64) bool { return p.log.KnowsProducer(producerID) }
+
 // Producers returns the idempotent producers that have written here recently. The errors are those
 // of Read.
 func (p *Partition) Producers() ([]log.Producer, error) {

@@ -24,6 +24,9 @@ func (l *Log) InTransaction(producerID int64, epoch int16) bool {
 	return l.writer.inTransaction(producerID, epoch)
 }
 
+// KnowsProducer reports whether the log remembers a producer. Any other may start at any sequence.
+func (l *Log) KnowsProducer(producerID int64) bool { return l.writer.knowsProducer(producerID) }
+
 // ExpireProducers forgets producers that have been idle for ProducerExpiry and have no open transaction.
 // Their next batch is treated as coming from a new producer. Appends wait while it runs.
 func (l *Log) ExpireProducers() { l.writer.expireProducers() }
@@ -55,6 +58,12 @@ func (w *writer) inTransaction(producerID int64, epoch int16) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.producers.InTransaction(producerID, epoch)
+}
+
+func (w *writer) knowsProducer(producerID int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.producers.Knows(producerID, w.dir.now())
 }
 
 func (w *writer) expireProducers() {

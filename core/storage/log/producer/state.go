@@ -65,6 +65,12 @@ func (ps *State) Check(b record.Batch, m Marker, guard *TransactionGuard, now ti
 	return nil, guard.check(p, b, m)
 }
 
+// Knows reports whether a producer has written here, and has not expired.
+func (ps *State) Knows(id int64, now time.Time) bool {
+	p := ps.known.get(id)
+	return p != nil && !ps.expired(p, now)
+}
+
 // Stage makes b, which will start at offset base, visible to later checks of the same append.
 func (ps *State) Stage(b record.Batch, m Marker, base int64, now time.Time) {
 	id := b.ProducerID()
