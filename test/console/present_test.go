@@ -118,6 +118,22 @@ func TestMainColumnsFitAPhone(t *testing.T) {
 	b.Want("User:viewer allow read topic orders from host any")
 }
 
+// The lag grows while the tests run, so this one writes large figures into the page. One of the groups has a long name.
+//
+//test:long
+func TestALargeLagFitsAPhone(t *testing.T) {
+	b := visit(t, admin, "groups")
+	b.Resize(phoneWidth)
+	const withLargeLag = `() => {
+		for (const row of document.querySelectorAll("#groups tbody tr")) {
+			row.lastElementChild.previousElementSibling.textContent = "≥ 1,234,567";
+			row.lastElementChild.textContent = "≥ 23 h 59 min";
+		}
+		return (` + cutOff + `)();
+	}`
+	equal(t, "tables that are cut off", eval[[]string](b, withLargeLag), []string{})
+}
+
 //test:long
 func TestAnUnchangedPartIsNeitherPausedNorReplaced(t *testing.T) {
 	b := visit(t, admin, "topics")
