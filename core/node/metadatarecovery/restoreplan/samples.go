@@ -47,7 +47,7 @@ func overlapIn(epoch int32, a, b nodeCopy) []log.Sample {
 	if first > last {
 		return nil
 	}
-	bothEnd := last+1 == a.End && last+1 == b.End
+	bothEnd := a.End == b.End && last == a.End-1
 	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last, Last: bothEnd}}
 }
 
