@@ -1,7 +1,7 @@
 package api
 
 import (
-	"hash/maphash"
+	"hash/crc32"
 	"maps"
 	"sync"
 	"time"
@@ -18,24 +18,21 @@ const (
 	maxRefusals = 100_000
 )
 
-// A stream stands for the batches that one connection sends to one partition. It is a hash, because the topic's name
-// may be anything.
-type stream uint64
-
-var streamSeed = maphash.MakeSeed()
+// A stream stands for the batches that one connection sends to one partition.
+type stream struct {
+	connection uint64
+	topicID    metadata.UUID
+	topicSum   uint32 // of the name, which may have any length
+	partition  int32
+}
 
 // streamOf takes the topic as the request names it, because the topic may not exist yet.
 func streamOf(connection uint64, topic string, id metadata.UUID, partition int32) stream {
-	if id != (metadata.UUID{}) {
-		topic = ""
+	s := stream{connection: connection, topicID: id, partition: partition}
+	if id == (metadata.UUID{}) {
+		s.topicSum = crc32.ChecksumIEEE([]byte(topic))
 	}
-	type key struct {
-		connection uint64
-		topic      string
-		id         metadata.UUID
-		partition  int32
-	}
-	return stream(maphash.Comparable(streamSeed, key{connection, topic, id, partition}))
+	return s
 }
 
 // refusals remembers the streams whose last batch was refused for a passing reason, such as an election. A producer

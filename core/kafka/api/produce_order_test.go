@@ -26,8 +26,8 @@ func TestWhichBatchesFollowARefusal(t *testing.T) {
 	} {
 		var r refusals
 		now := time.Now()
-		r.note(1, tt.refused, protocol.Errorf(tt.code, "refused"), now)
-		err := r.take(1, tt.next, now.Add(tt.after))
+		r.note(stream{}, tt.refused, protocol.Errorf(tt.code, "refused"), now)
+		err := r.take(stream{}, tt.next, now.Add(tt.after))
 		if follows := err != nil; follows != tt.follows || follows && (protocol.CodeOf(err) != tt.code || !r.areRecent(now)) {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -37,10 +37,10 @@ func TestWhichBatchesFollowARefusal(t *testing.T) {
 func TestRefusalsAreBounded(t *testing.T) {
 	var r refusals
 	now, err := time.Now(), protocol.Errorf(protocol.UnknownTopicID, "refused")
-	for s := range stream(maxRefusals + 1) {
-		r.note(s, 0, err, now)
+	for connection := range uint64(maxRefusals + 1) {
+		r.note(stream{connection: connection}, 0, err, now)
 	}
-	if len(r.byStream) > maxRefusals || r.take(maxRefusals, 1, now) == nil {
+	if len(r.byStream) > maxRefusals || r.take(stream{connection: maxRefusals}, 1, now) == nil {
 		t.Errorf("it has %d refusals, or lacks the latest", len(r.byStream))
 	}
 }
