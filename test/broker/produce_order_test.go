@@ -31,14 +31,53 @@ func newSequencedProducer(t *testing.T, addr string) sequencedProducer {
 func (p sequencedProducer) want(code protocol.ErrorCode, sequences ...int32) {
 	p.t.Helper()
 	for _, sequence := range sequences {
-		b := record.NewBuilder()
-		b.SetProducer(77, 0, sequence)
-		b.Add(time.Now().UnixMilli(), nil, []byte("x"))
-		resp := exchangeOn(p.t, p.conn, produce("orders", 0, -1, b.Bytes())).(*kmsg.ProduceResponse)
-		if got := protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode); got != code {
-			p.t.Fatalf("sequence %d: got %s, want %s", sequence, got, code)
-		}
+		p.wantFor(code, sequencedBatch(sequence, 1))
 	}
+}
+
+func (p sequencedProducer) wantFor(code protocol.ErrorCode, batch record.Batch) {
+	p.t.Helper()
+	resp := exchangeOn(p.t, p.conn, produce("orders", 0, -1, batch)).(*kmsg.ProduceResponse)
+	if got := protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode); got != code {
+		p.t.Fatalf("sequence %d: got %s, want %s", batch.BaseSequence(), got, code)
+	}
+}
+
+// sequencedBatch returns a batch with one record, whose value has the given size.
+func sequencedBatch(sequence int32, size int) record.Batch {
+	b := record.NewBuilder()
+	b.SetProducer(77, 0, sequence)
+	b.Add(time.Now().UnixMilli(), nil, make([]byte, size))
+	return b.Bytes()
+}
+
+// Java's producer splits a batch that is too large, and repeats one that has arrived damaged.
+func TestNoBatchOvertakesAFaultyOne(t *testing.T) {
+	damaged := sequencedBatch(0, 1)
+	damaged[len(damaged)-2]++
+	for code, first := range map[protocol.ErrorCode]record.Batch{protocol.MessageTooLarge: sequencedBatch(0, 2<<20), protocol.CorruptMessage: damaged} {
+		b := startBroker(t, nil)
+		_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, time.Minute), 1, 1, nil, "orders")
+		must.NoError(t, err)
+		p := newSequencedProducer(t, b.addr)
+		p.wantFor(code, first)
+		p.want(protocol.NotEnoughReplicas, 1, 2)
+		p.want(protocol.None, 0, 1, 2)
+	}
+}
+
+// A request for countless partitions must not make the broker forget other producers' refusals.
+func TestAMalformedRequestDisplacesNoRefusal(t *testing.T) {
+	b := startBroker(t, nil)
+	p := newSequencedProducer(t, b.addr)
+	p.want(protocol.UnknownTopicOrPartition, 0)
+	for range 20 {
+		flood := newSequencedProducer(t, b.addr)
+		exchangeOn(t, flood.conn, manyPartitions("missing", 40_000, make([]byte, record.HeaderSize)))
+	}
+	_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, time.Minute), 1, 1, nil, "orders")
+	must.NoError(t, err)
+	p.want(protocol.UnknownTopicOrPartition, 1)
 }
 
 // The topic appears between two batches. A producer that does not start at 0 has been idle, or comes from another cluster.

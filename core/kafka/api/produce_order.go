@@ -58,11 +58,14 @@ type refusal struct {
 
 func (r refusal) expired(now time.Time) bool { return now.Sub(r.at) >= refusalTTL }
 
-// note records that a batch has failed with err, if the client will send it again.
+// note records that a batch has failed with err, if the client may send its records again.
 func (r *refusals) note(s stream, sequence int32, err error, now time.Time) {
 	code := protocol.CodeOf(err)
 	switch code {
 	case protocol.NotLeaderOrFollower, protocol.UnknownTopicOrPartition, protocol.UnknownTopicID, protocol.NotEnoughReplicas, protocol.KafkaStorageError:
+	case protocol.MessageTooLarge, protocol.RecordListTooLarge, protocol.CorruptMessage:
+		// The client may split the batch, or repeat it. The next one is not at fault, and needs a code that only causes a retry.
+		code = protocol.NotEnoughReplicas
 	default:
 		return
 	}

@@ -21,7 +21,7 @@ func TestWhichBatchesFollowARefusal(t *testing.T) {
 		"the retry":                 {protocol.NotEnoughReplicas, 5, 5, 0, false},
 		"a producer's first batch":  {protocol.NotLeaderOrFollower, record.NoSequence, 0, 0, false},
 		"no idempotent producer":    {protocol.NotLeaderOrFollower, record.NoSequence, record.NoSequence, 0, false},
-		"the refusal is final":      {protocol.MessageTooLarge, 5, 6, 0, false},
+		"the refusal is final":      {protocol.InvalidRecord, 5, 6, 0, false},
 		"the refusal is old":        {protocol.NotEnoughReplicas, 5, 6, refusalTTL, false},
 	} {
 		var r refusals
