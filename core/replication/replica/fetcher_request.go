@@ -104,13 +104,13 @@ func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchRe
 
 func (f *fetcher) applyPart(p *followerRole, pos position, part *kmsg.FetchResponseTopicPartition) {
 	p.countCopied(len(part.RecordBatches))
-	declined := p.fit(pos, part)
+	declined := pos.step == compared && p.fit(pos, part)
 	err := p.follow(pos, part)
 	if err == nil && declined {
 		err = errNoRoom
 	}
 	f.settle(p, pos, err)
-	if err != nil || !continues(part, pos.offset) || len(part.RecordBatches) > 0 && p.log.End() == pos.offset {
+	if err != nil || pos.step != compared || !continues(part, pos.offset) || len(part.RecordBatches) > 0 && p.log.End() == pos.offset {
 		f.session.unconfirmed[p] = true
 	}
 }
@@ -122,7 +122,7 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 		delete(f.pauses, p)
 		return
 	}
-	if errors.Is(err, errNoRoom) { // such partitions resume together, because each fetch brings at least one whole batch
+	if errors.Is(err, errNoRoom) || errors.Is(err, errNoBatch) { // such partitions resume together, because each fetch brings at least one whole batch
 		f.pauses[p] = pause{until: monotonic.Next(time.Now(), declinedPause), epoch: pos.epoch}
 		f.changed.keep(p)
 		return

@@ -23,14 +23,16 @@ type followerRole struct {
 	soleSource atomic.Pointer[int32]
 
 	// Guarded by mu.
-	reported            reported // the last position sent to the leader
-	leaderHighWatermark int64    // the highest high watermark received in this epoch, or -1
-	suspectsCut         int32    // the unclean epoch in which the records of a stopped loglet were cut off, or 0
+	reported            reported   // the last position sent to the leader
+	leaderHighWatermark int64      // the highest high watermark received in this epoch, or -1
+	comparison          comparison // see comparisonStep
+	suspectsCut         int32      // the unclean epoch in which the records of a stopped loglet were cut off, or 0
 }
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
 func (r *followerRole) enterEpoch(epoch int32) {
 	r.leaderHighWatermark = -1
+	r.comparison = comparingEpochs
 	r.log.SetEpoch(epoch)
 	r.dispute.enterEpoch() // after the fence, so that it sees the last append of the old epoch
 }
@@ -39,7 +41,7 @@ func (r *followerRole) enterEpoch(epoch int32) {
 // still at that position.
 type position struct {
 	leader, epoch int32
-	offset        int64 // the log's end
+	offset        int64 // the log's end, except while the last batch is compared
 	safe          int64 // the offset up to which this broker would acknowledge; see log.Log.Safe
 	lastEpoch     int32 // epoch of the last record, or -1
 	start         int64 // the log's start offset
@@ -52,6 +54,15 @@ type position struct {
 	declining bool
 	// unsettled means that a dispute waits for the leader's first acceptance of a fetch in this epoch.
 	unsettled bool
+	step      comparison
+}
+
+// end returns the end of the log.
+func (pos position) end() int64 {
+	if pos.step == comparingBatch {
+		return pos.offset + 1
+	}
+	return pos.offset
 }
 
 // position returns where to fetch from and notes it as reported. ok is false unless the partition
@@ -86,7 +97,7 @@ func (r *followerRole) positionLocked(leader int32) (pos position, ok bool) {
 		pos.lastEpoch = l.uncleanEpoch - 1 // no log has this epoch, so the leader answers that they diverge
 	}
 	pos.safe = min(r.log.Safe(), pos.offset)
-	return pos, true
+	return pos.forComparison(r.comparisonStep(l)), true
 }
 
 // positionChanged makes the next fetch look at this partition. Call it after any part of the position
@@ -154,13 +165,20 @@ func (r *followerRole) tryFollow(pos position, resp *kmsg.FetchResponseTopicPart
 
 func (r *followerRole) stillAt(pos position) bool {
 	l := r.current()
-	return l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && r.log.End() == pos.offset
+	return l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && r.log.End() == pos.end()
 }
 
 // followLocked is tryFollow with mu held.
 func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
 	code := protocol.ErrorCode(resp.ErrorCode)
+	overlaps := code == protocol.None && resp.DivergingEpoch.EndOffset < 0 && resp.LogStartOffset < pos.offset
 	switch {
+	case pos.step == comparingEpochs && overlaps:
+		r.comparison = comparingBatch
+		return unmoved, nil
+	case pos.step == comparingBatch:
+		defer r.subscribers.notifyAll()
+		return unmoved, r.compare(pos, resp)
 	case code == protocol.OffsetOutOfRange:
 		defer r.subscribers.notifyAll() // consumers in this rack may lose their position
 		return unmoved, r.resetTo(resp.LogStartOffset)
@@ -171,7 +189,7 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 		return unmoved, protocol.Errorf(code, "the leader refused a fetch of %s", r)
 	case resp.DivergingEpoch.EndOffset >= 0:
 		defer r.subscribers.notifyAll()
-		return unmoved, r.truncate(resp)
+		return unmoved, r.truncate(r.divergenceOf(resp))
 	}
 	if err := r.checkLeaderStart(resp.LogStartOffset, resp.HighWatermark); err != nil {
 		return unmoved, err
@@ -225,7 +243,7 @@ func upToEpoch(batches []byte, epoch int32) []byte {
 
 // followError fails the partition for a local disk error, and returns other errors unchanged.
 func (r *followerRole) followError(err error) error {
-	for _, refused := range []error{errDiverged, errNotAside, errCommitted, log.ErrNotContiguous, log.ErrFencedEpoch} {
+	for _, refused := range []error{errDiverged, errNoBatch, errNotAside, errCommitted, log.ErrNotContiguous, log.ErrFencedEpoch} {
 		if errors.Is(err, refused) {
 			return err
 		}

@@ -8,8 +8,9 @@ import (
 // The reasons that a dispute gives, each with the leader's id. A member on a store has a dispute without any evidence, so
 // only a comparison of the logs justifies the first.
 const (
-	leaderLacks      = "the leader, broker %d, lacked acknowledged records"
-	leaderHasDeleted = "the leader, broker %d, has deleted these offsets, and may have had other records there"
+	leaderLacks        = "the leader, broker %d, lacked acknowledged records"
+	leaderHasDeleted   = "the leader, broker %d, has deleted these offsets, and may have had other records there"
+	leaderHasRewritten = "the leader, broker %d, has compacted or tiered these offsets, and may have had other records there"
 )
 
 // suspicion returns why the leader may lack acknowledged records of this log even above its high watermark, whose

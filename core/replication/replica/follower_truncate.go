@@ -22,12 +22,13 @@ type divergence struct {
 	// suspect means that the log has records of a stopped loglet; see suspectsFrom.
 	suspect     bool
 	leaderStart int64
+	epoch       int32 // the one that was compared
 }
 
 // divergenceOf finds the end of the diverging epoch, on the leader or locally, whichever is earlier.
 func (r *followerRole) divergenceOf(resp *kmsg.FetchResponseTopicPartition) divergence {
 	leaders := resp.DivergingEpoch
-	v := divergence{at: min(leaders.EndOffset, r.log.End()), leaderStart: resp.LogStartOffset}
+	v := divergence{at: min(leaders.EndOffset, r.log.End()), leaderStart: resp.LogStartOffset, epoch: leaders.Epoch}
 	if epoch, end, ok := r.log.EndOffsetForEpoch(leaders.Epoch); ok {
 		v.at = min(v.at, end)
 		v.exact = epoch == leaders.Epoch
@@ -40,8 +41,7 @@ func (r *followerRole) divergenceOf(resp *kmsg.FetchResponseTopicPartition) dive
 }
 
 // truncate cuts off the records that differ from the leader's. If the logs still differ, the next fetch reveals it (KIP-595).
-func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
-	v := r.divergenceOf(resp)
+func (r *followerRole) truncate(v divergence) error {
 	mark := r.highWatermark.Load()
 	all := v.at < mark && r.discarder.cannotEndAt(v.at)
 	if v.at < mark {
@@ -76,8 +76,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if all {
 		return r.discardAll(x)
 	}
-	r.logger.Info("truncating to the leader's log", "to", to, "end", r.log.End(),
-		"diverging_epoch", resp.DivergingEpoch.Epoch, "leader_end", resp.DivergingEpoch.EndOffset)
+	r.logger.Info("truncating to the leader's log", "to", to, "end", r.log.End(), "diverging_epoch", v.epoch)
 	if err := r.discarder.remove(x); err != nil {
 		return err
 	}

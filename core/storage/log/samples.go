@@ -10,7 +10,7 @@ import (
 type Sample struct {
 	Epoch  int32
 	Offset int64
-	// Last marks the last offset of the log. Only such a sample gets a Residue.
+	// Last marks the last offset of this log or of the other. Only such a sample gets a Residue.
 	Last        bool        `json:",omitempty"`
 	Fingerprint Fingerprint `json:",omitempty"`
 	Residue     Fingerprint `json:",omitempty"`
@@ -19,6 +19,14 @@ type Sample struct {
 // IsIn reports whether b has the sample's epoch and offset.
 func (s Sample) IsIn(b record.Batch) bool {
 	return b.LeaderEpoch() == s.Epoch && b.BaseOffset() <= s.Offset && s.Offset <= b.LastOffset()
+}
+
+// Matches reports whether two samples are known to come from the same batch.
+func (s Sample) Matches(other Sample) bool {
+	if s.Fingerprint != 0 && other.Fingerprint != 0 { // a residue may be no more than a timestamp
+		return s.Fingerprint == other.Fingerprint
+	}
+	return s.Residue.Equals(other.Residue)
 }
 
 // Take sets the fingerprints if b has the sample's epoch and offset. A header is enough, except for the last sample.
