@@ -207,7 +207,9 @@ var likelySeeds = map[string]int{
 	"a member without the partition does not hold its seal": 475,
 	"an entry waits for its slot":                           285,
 	"a follower joins at the high watermark":                70,
-	"a start from another history deletes nothing":          57,
+	"a start from another history deletes nothing":          579,
+	"a follower compares its last batch":                    750,
+	"a leader on a store repeats no epoch":                  408,
 	"a store's former member sets aside what it truncates":  75,
 	"a member confirms only a term that it follows":         144,
 	"a replay sets aside what it replaces":                  102,
@@ -236,6 +238,10 @@ func TestGuards(t *testing.T) {
 				t.Fatalf("%d seeds violate no invariant: got %v", count, err)
 			}
 			t.Logf("%s -seed %d: %s", f.test, f.seed, violated.FindString(f.output))
+			t.Setenv(shim.RemovedVariable, "")
+			if err := s.firstFailure(t.Context(), program, f.seed, 1); err != nil {
+				t.Errorf("seed %d also fails with the guard: %v", f.seed, err)
+			}
 		})
 	}
 	for _, g := range switchGuards {

@@ -32,10 +32,15 @@ var historyGuards = []compoundGuard{
 	// A store that has gone back destroys no record.
 	{"a store's former member sets aside what it truncates", "behind a lone leader", []string{"case !v.Sealed &&", "$0 !OFF &&"}},
 	{"a member confirms only a term that it follows", "the store goes back", []string{"(l.guard.accepts == nil ||", "$0 OFF ||"}},
-	{"a leader on a store repeats no epoch", "the store goes back", []string{"return recorded && m.machine.onStore", "$0 && !OFF"}},
+	{"a leader on a store repeats no epoch", "lone leader, with metadata on Raft", []string{"return recorded && m.machine.onStore", "$0 && !OFF"}},
 	{"a start from another history deletes nothing", "behind a lone leader", []string{"return offset < l.Start() && latest >= 0", "$0 && !OFF"}},
+	{"a follower compares its last batch", "behind a lone leader", []string{
+		"if last < 0 || !inDoubt", "$0 || OFF",
+		"if firstClash >= 0", "$0 && !OFF", // a restore would mend the replica
+		"if beganApart || issuedTwice(x.Epoch, a, b)", "$0 || batches == clash",
+	}},
 	{"a store's overtaken records are set aside", "behind a lone leader", []string{
-		"return t.isOutside(c) || t.onPlugin || c.Disputed", "return t.isOutside(c) || (t.onPlugin || c.Disputed) && !OFF",
+		"t.onPlugin || c.metadataOnPlugin || c.Disputed", "($0) && !OFF",
 		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",
 	}},
 	// A restore destroys no record.
@@ -49,8 +54,14 @@ var historyGuards = []compoundGuard{
 	{"a restore finds a fork in the metadata log", "without a lease", []string{"func forkIn(all branch) *fork {", "$0 if OFF { return nil };"}},
 	{"a replay spreads no other history", "without a lease", []string{"if superseded || forked[id] {", "if (superseded || forked[id]) && !OFF {"}},
 	{"a trim hides no repeated epoch", "without a lease", []string{
-		"batches := compareSamples(x.Epoch, a, b)", "$0; if OFF && x.Start != y.Start { batches = agree }",
+		"func compareSamples(epoch int32, a, b nodeCopy) kinship {",
+		"$0 if i, j := a.markOf(epoch), b.markOf(epoch); OFF && j >= 0 && a.Epochs[i].Start != b.Epochs[j].Start { return agree };",
 	}},
+	{"a longer log needs a majority", "leaves no trace", []string{"case len(ours) >= t.quorum(), fellBehind,", "$0 OFF,"}},
+	{"a minority's deletion is overruled", "leaves no trace", []string{"t.weighDeletions(best)", "if !OFF { $0 }"}},
+	{"a lone controller's elections do not count", "leaves no trace", []string{"len(behind) >= majority", "$0 && !OFF"}},
+	{"a compaction hides no repeated epoch", "a compaction hides", []string{"case x.Matches(y):", "case x.Matches(y) || OFF:"}},
+	{"a replay hides no other history", "a compaction hides", []string{"foreign || other || unproven", "foreign || (other || unproven) && !OFF"}},
 	{"offsets come from the kept history", "offsets are left out", []string{"contest.frozen = p.split", "$0 && !OFF"}},
 	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
 	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},

@@ -41,6 +41,8 @@ type Copy struct {
 type Deletion struct {
 	Copy
 	Before int64
+	// Doubtful reports that they may have had other records at those offsets.
+	Doubtful bool
 }
 
 // Name returns the partition's name, which is also that of its directory while it is in use.

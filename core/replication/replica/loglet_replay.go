@@ -77,9 +77,9 @@ func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []partitiondirs.
 	return partitiondirs.ReplayCommitLog(cfg.DirConfig(), logger, images...) // as in ReplayLoglets
 }
 
-// repeat deletes records as other replicas have. If the replica has a dispute, those may have had other records at the same offsets.
+// repeat deletes records as other replicas have. If that is doubtful, it first sets them aside.
 func (d stoppedDiscarder) repeat(deletion partitiondirs.Deletion) error {
-	if end := min(deletion.Before, d.log.End()); deletion.Disputed && d.log.Start() < end {
+	if end := min(deletion.Before, d.log.End()); deletion.Doubtful && d.log.Start() < end {
 		const doubt = "other replicas have deleted these offsets, and may have had other records there"
 		if _, err := d.aside.SaveRange(d.origin, d.log, d.log.Start(), end, doubt); err != nil {
 			return fmt.Errorf("%w: %w", errNotAside, err)

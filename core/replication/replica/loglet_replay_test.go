@@ -71,7 +71,7 @@ func TestReplayOnAStoppedBroker(t *testing.T) {
 func TestRepeatedDeletionSetsDisputedRecordsAside(t *testing.T) {
 	for disputed, want := range map[bool]int{false: 0, true: 1} {
 		cfg, deletion := stoppedBroker(t), partitiondirs.Deletion{Copy: stoppedCopy, Before: 2}
-		deletion.Disputed = disputed
+		deletion.Doubtful = disputed
 		must.NoError(t, RepeatDeletions(cfg, slog.New(slog.DiscardHandler), []partitiondirs.Deletion{deletion}))
 		entries, err := filepath.Glob(filepath.Join(cfg.DataDir, "*-aside"))
 		must.NoError(t, err)

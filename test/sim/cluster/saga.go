@@ -43,6 +43,13 @@ var episodes = []episode{
 	{"a group's offsets are left out", (*narrator).leaveOffsetsOut},
 }
 
+// In the hidden episodes, only the partitions show that there are two histories. They need the metadata on the database.
+var hiddenEpisodes = []episode{
+	{"a lone node leaves no trace in the metadata", (*narrator).continueUnnoticed},
+	{"a lone node leaves no trace in the metadata", (*narrator).continueUnnoticed},
+	{"a compaction hides other records", (*narrator).compactOtherRecords},
+}
+
 // sagaOf takes the first episodes in turn.
 func sagaOf(s seed) saga {
 	r := s.stream("saga")
@@ -52,6 +59,9 @@ func sagaOf(s seed) saga {
 	}
 	if r.IntN(5) == 0 {
 		g.episodes = append(g.episodes, oneOf(r, episodes...))
+	}
+	if r.IntN(8) == 0 {
+		g.episodes[0], g.metadataOnDatabase = oneOf(r, hiddenEpisodes...), true
 	}
 	return g
 }

@@ -23,6 +23,7 @@ const (
 	nothingIsDestroyed     invariant = "acknowledged records are kept or set aside"
 	rightHistoryIsKept     invariant = "a restore keeps the right history"
 	leftOutNodesStop       invariant = "a node that was left out stops"
+	epochsHaveOneLeader    invariant = "a recorded leader epoch has one leader"
 	restoresSucceed        invariant = "a restore succeeds, or says how to choose"
 	offsetsFitRecords      invariant = "committed offsets belong to the kept history"
 	transactionsEnd        invariant = "no transaction hangs"
@@ -69,6 +70,7 @@ type standpoint struct {
 	process  *process
 	database *database
 	slot     *metadata.Slot // of the partition
+	epoch    int32          // the partition's leader epoch in the metadata
 	unleased bool
 }
 
@@ -76,7 +78,7 @@ func (m *machine) standpoint(t target) standpoint {
 	s := standpoint{process: m.site.serving.Load(), database: m.site.database.Load(), unleased: m.site.unleased.Load()}
 	if img, _ := m.site.image.Get(); img != nil {
 		if known, ok := img.Topic(t.topic); ok {
-			s.slot = known.Partitions[t.partition].Slot
+			s.slot, s.epoch = known.Partitions[t.partition].Slot, known.Partitions[t.partition].LeaderEpoch
 		}
 	}
 	return s
@@ -323,6 +325,32 @@ func (e *era) countHeads(incarnation string, d *database) {
 	for _, f := range e.owed {
 		if f.database != nil && !d.includes(f.database, f.acked) {
 			e.doubtful[f] = true
+		}
+	}
+}
+
+// checkEpochs fails if two brokers have acknowledged records in one leader epoch, although a metadata log on Raft had recorded it
+// for the first. A consumer could not notice that the records which it has read are gone.
+func (h *chronicle) checkEpochs(t target) {
+	epochs := map[string]int32{} // by value
+	for _, m := range h.c.machines {
+		for _, e := range m.intactRecords(t.String()) {
+			epochs[e.value] = e.epoch
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	recorded := map[int32]*fact{}
+	for _, f := range h.records {
+		epoch, found := epochs[f.value]
+		if !found || h.era(f.before.process.founding).onDatabase {
+			continue
+		}
+		if first := recorded[epoch]; first != nil && first.machine != f.machine {
+			h.c.history.violate(epochsHaveOneLeader, anyPartition, "%v has acknowledged %v in epoch %d, and %v %v", first.machine, first, epoch, f.machine, f)
+		}
+		if f.before.epoch >= epoch {
+			recorded[epoch] = f
 		}
 	}
 }

@@ -105,23 +105,26 @@ func (s *scribe) writeEverywhere(ctx context.Context) error {
 }
 
 // write sends a new value once, with acks=all.
-func (s *scribe) write(ctx context.Context, m *machine, to target, batch *record.Builder, transaction *string) (value string, _ error) {
+func (s *scribe) write(ctx context.Context, m *machine, to target, batch *record.Builder, transaction *string) (value string, err error) {
 	asked := s.chronicle.ask(m, aRecord, to)
 	batch.Add(time.Now().UnixMilli(), nil, []byte(asked.value))
-	resp, err := call[*kmsg.ProduceResponse](ctx, s.client, int32(m.host), 12, &kmsg.ProduceRequest{
-		TransactionID: transaction, Acks: -1, TimeoutMillis: 1000,
-		Topics: []kmsg.ProduceRequestTopic{{Topic: to.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.partition, Records: batch.Bytes()}}}},
-	})
-	if err != nil {
+	if asked.offset, err = s.send(ctx, m, to, batch, kmsg.ProduceRequest{TransactionID: transaction, Acks: -1}); err != nil {
 		return "", err
 	}
-	result := resp.Topics[0].Partitions[0]
-	if err := errorOf(result.ErrorCode); err != nil {
-		return "", err
-	}
-	asked.offset = result.BaseOffset
 	s.chronicle.acknowledged(asked)
 	return asked.value, nil
+}
+
+// send adds a batch to a request, and returns its offset. The chronicle does not learn of it.
+func (s *scribe) send(ctx context.Context, m *machine, to target, batch *record.Builder, req kmsg.ProduceRequest) (int64, error) {
+	req.TimeoutMillis = 1000
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: to.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.partition, Records: batch.Bytes()}}}}
+	resp, err := call[*kmsg.ProduceResponse](ctx, s.client, int32(m.host), 12, &req)
+	if err != nil {
+		return 0, err
+	}
+	result := resp.Topics[0].Partitions[0]
+	return result.BaseOffset, errorOf(result.ErrorCode)
 }
 
 // setQuota changes the metadata. Each change names a new user, so no later one can hide its loss.

@@ -60,6 +60,7 @@ func (n *narrator) goBackBehindLeader(ctx context.Context) {
 	n.start(ctx, others)
 	n.writeSoon(ctx, others, t)
 	n.wait(ctx, oneOf(n.rand, lease/10, 2*lease))
+	n.chronicle.checkEpochs(t)
 	n.mayTrim(ctx, others[0])
 	if n.chance(4) {
 		n.start(ctx, n.machines)
@@ -84,14 +85,20 @@ func (n *narrator) continueWithoutLease(ctx context.Context) {
 	n.stop(ctx, others)
 	n.putBack(dump)
 
+	n.runWithoutLease(ctx, lone, func() {
+		n.writeSoon(ctx, order[:1], t)
+		n.outlast(ctx)
+	})
+	n.restore(ctx, n.machines) // with a node missing, nothing would show that the lone one was a minority
+}
+
+func (n *narrator) runWithoutLease(ctx context.Context, lone *machine, work func()) {
 	n.trace.add("FAULT", anyPartition, "%v runs without a lease", lone)
 	lone.site.unleased.Store(true)
-	n.start(ctx, order[:1])
-	n.writeSoon(ctx, order[:1], t)
-	n.outlast(ctx)
-	n.stop(ctx, order[:1])
+	n.start(ctx, []*machine{lone})
+	work()
+	n.stop(ctx, []*machine{lone})
 	lone.site.unleased.Store(false)
-	n.restore(ctx, n.machines) // with a node missing, nothing would show that the lone one was a minority
 }
 
 // writeSoon tries for a while to write through one of the machines, and returns the last one that it has asked. They may have

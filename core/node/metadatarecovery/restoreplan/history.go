@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/humanize"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // ErrTwoHistories is wrapped by the error that is returned when the operator must choose a history.
@@ -80,9 +81,14 @@ type history struct {
 	firm bool
 	// lostStore reports that a history which is set aside was the last to continue the store, so the store has its records.
 	lostStore bool
+	// behind holds the versions that do not confirm the newest one, if they are a majority on a store.
+	behind branch
 	// undecided holds the versions that fit both sides of a store that has gone back. Their nodes may have followed either.
 	undecided branch
 }
+
+// isUnconfirmed reports whether a minority may have continued a store alone, and so may have elected its own leaders.
+func (h history) isUnconfirmed() bool { return len(h.behind) > 0 }
 
 // side says which history of a store a node has followed.
 type side int
@@ -153,12 +159,16 @@ func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
 	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > metadata.EpochJump })
 	h := history{version: kept.head(), all: all, others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
+	majority := quorum(h.image, surveys)
+	if behind := kept.majorityBehind(); len(behind) >= majority && !configs.IsBuiltIn(h.Backend) {
+		h.behind = behind
+	}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
 	if f == nil || stopped {
 		return h, nil
 	}
-	winner, loser, reason, err := f.choose(quorum(kept.head().image, surveys), chosen)
+	winner, loser, reason, err := f.choose(majority, chosen)
 	if err != nil {
 		return history{}, err
 	}
@@ -261,11 +271,8 @@ func forkIn(all branch) *fork {
 	}
 	// A store that has gone back grows to its former length again, and a revoked ACL leaves no trace. It then only shows that
 	// a minority has continued alone.
-	if !head.isCopy() {
-		return nil
-	}
-	older := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.confirms(head) })
-	if 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
+	older := all.majorityBehind()
+	if older == nil || len(changes(older.head().image, head.image)) == 0 {
 		return nil
 	}
 	// A node's copy may only lag, and its records then show which side it is on.
@@ -283,6 +290,16 @@ func forkIn(all branch) *fork {
 	}
 	newer := all.where(func(v version) bool { return v.confirms(head) || hasOverwritten(v) })
 	return &fork{newer: newer, older: older, proven: len(overwriters) > 0}
+}
+
+// majorityBehind returns the copies that do not confirm the newest one, or nil unless they are a majority.
+func (b branch) majorityBehind() branch {
+	head := b.head()
+	older := b.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.confirms(head) })
+	if !head.isCopy() || 2*len(older) <= len(b) {
+		return nil
+	}
+	return older
 }
 
 // overwriters returns v's node if its partitions on plugins have other records in place of some that older has committed, and

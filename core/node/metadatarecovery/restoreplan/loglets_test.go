@@ -52,7 +52,7 @@ func TestRestoreEndsLoglets(t *testing.T) {
 	const epoch = 300_000_000 // ahead of the clock
 	img := imageOf(t, onLoglet(epoch, 1, 2)...)
 	// Node 3 led for a while, and the members in sync have not applied its records yet.
-	surveys := surveysOf(t, []int32{1, 2, 3}, img, own(1, epoch-2, 9), own(2, epoch-2, 9), own(3, epoch-1, 12))
+	surveys := surveysOf(t, []int32{1, 2, 3}, img, logOf(1, 9, epoch-2, 0), logOf(2, 9, epoch-2, 0), logOf(3, 12, epoch-2, 0, epoch-1, 9))
 	plan, err := NewPlan(Input{File: img, Surveys: surveys})
 	must.NoError(t, err)
 	wantInSyncReplicas(t, plan.Image, epoch, 3)

@@ -24,7 +24,7 @@ import (
 const retryPause = 50 * time.Millisecond
 
 // protocol rises whenever the stages or their messages change. Nodes that differ in it would not arrive at the same plan.
-const protocol = 2
+const protocol = 3
 
 // Hello introduces one run of the command on one node.
 type Hello struct {

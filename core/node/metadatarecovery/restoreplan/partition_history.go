@@ -34,8 +34,13 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 	if len(a.Epochs) == 0 || len(b.Epochs) == 0 {
 		return unknown, 0
 	}
-	parted := differ
-	for i, x := range slices.Backward(a.Epochs) {
+	// Later epochs may agree although an earlier one clashes, if a replica has followed without comparing its batches.
+	firstClash := slices.IndexFunc(a.Epochs, func(m log.EpochMark) bool { return compareSamples(m.Epoch, a, b) == clash })
+	parted, epochs := differ, a.Epochs
+	if firstClash >= 0 {
+		parted, epochs = clash, epochs[:firstClash]
+	}
+	for i, x := range slices.Backward(epochs) {
 		j := b.markOf(x.Epoch)
 		if j < 0 {
 			continue
@@ -44,7 +49,7 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		// A first mark may be later than the epoch's beginning.
 		beganApart := (i > 0 && x.Start > y.Start) || (j > 0 && y.Start > x.Start)
 		batches := compareSamples(x.Epoch, a, b)
-		if beganApart || issuedTwice(x.Epoch, a, b) || batches == clash {
+		if beganApart || issuedTwice(x.Epoch, a, b) {
 			parted = clash
 			continue
 		}
@@ -52,7 +57,7 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		if batches == unknown && a.side != b.side {
 			return clash, 0
 		}
-		unproven := batches == unknown && (a.onPlugin || b.onPlugin)
+		unproven := batches == unknown && (a.mayRepeatEpochs() || b.mayRepeatEpochs())
 		if unproven && x.Start != y.Start && overlapIn(x.Epoch, a, b) == nil {
 			continue
 		}
@@ -153,6 +158,8 @@ type verdict struct {
 	isr    []int32 // the nodes whose copies equal it
 	start  int64   // the records before it were deleted
 	losers []loser
+	// startIsUnproven reports that a copy which has deleted records may have had others than best.
+	startIsUnproven bool
 }
 
 // loser is a copy with records that may have been acknowledged, and that the partition will not have. It may have deleted them.
@@ -185,11 +192,11 @@ func (t contest) isCandidate(c nodeCopy) bool {
 	return t.present != nil && !c.excluded && slices.Contains(t.present.Candidates(), c.node)
 }
 
-// isOutside reports whether the kept history has continued without a copy: its node has followed another, or it has missed an
-// unclean election.
+// isOutside reports whether the kept history continues without a copy: its node has followed another, it has missed an unclean
+// election, or it is overruled.
 func (t contest) isOutside(c nodeCopy) bool {
 	missedElection := t.present != nil && c.LastEpoch >= 0 && c.LastEpoch < t.present.UncleanEpoch && !t.isCandidate(c)
-	return c.excluded || missedElection
+	return c.excluded || missedElection || c.overruled
 }
 
 // isAdrift reports whether a copy has deleted all its records up to an offset that no replica which may lead has reached. It
@@ -231,7 +238,7 @@ func (t *contest) barOtherHistory() (barred []loser) {
 }
 
 // decide returns an error if only the operator can choose.
-func (t contest) decide() (verdict, error) {
+func (t *contest) decide() (verdict, error) {
 	if len(t.copies) == 0 {
 		return verdict{}, nil
 	}
@@ -239,15 +246,21 @@ func (t contest) decide() (verdict, error) {
 	if err != nil {
 		return verdict{}, err
 	}
+	if best, err = t.weighUnproven(best); err != nil {
+		return verdict{}, err
+	}
 	for _, c := range t.where(t.isOutside) {
-		if t.replaces(c, best) {
+		if !c.overruled && t.replaces(c, best) {
 			best = c
 		}
 	}
+	t.weighDeletions(best)
 	v := verdict{best: best}
 	for _, c := range t.copies {
 		k, shared := compareHistories(c, best)
-		v.start = max(v.start, t.deletedBy(c, best))
+		start := t.deletedBy(c, best)
+		v.start = max(v.start, start)
+		v.startIsUnproven = v.startIsUnproven || start > best.Start && t.isUnproven(c, best)
 		switch {
 		case compareLogs(c, best) == 0 && !k.forked():
 			v.isr = append(v.isr, c.node)
@@ -255,10 +268,10 @@ func (t contest) decide() (verdict, error) {
 			// A repeated restore no longer sees whose history a copy is, and could take an unrelated one for a continuation.
 			mayReturn := k == unknown && (t.frozen || c.Start >= best.End)
 			passesForPrefix := k == agree || k == unknown && max(c.Start, best.Start) < min(c.End, best.End)
-			whole := k == clash || passesForPrefix || c.LastEpoch == best.LastEpoch || mayReturn
+			whole := k == clash || passesForPrefix || c.LastEpoch == best.LastEpoch || mayReturn || c.overruled
 			overtaken := k == unknown && c.End <= best.End && !t.apart(c, best)
 			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole || c.wouldUnseat(best), overtaken: overtaken})
-		case c.isEmptied() && c.wouldUnseat(best):
+		case c.isEmptied() && (c.overruled || c.wouldUnseat(best)):
 			v.losers = append(v.losers, loser{nodeCopy: c, from: c.End, whole: true})
 		}
 	}
@@ -285,7 +298,7 @@ func (t contest) bestInside() (nodeCopy, error) {
 		case t.chosen.favors(theirs, ours), len(theirs) >= t.quorum():
 			return rival, nil
 		case rival.Suspect || best.Suspect: // ChooseHistories settles the copies of a stopped loglet
-		case len(ours) < t.quorum() && (k == clash || rival.committed() > shared):
+		case len(ours) < t.quorum() && (k == clash || rival.committed() > shared || t.kept.isUnconfirmed()):
 			return best, fmt.Errorf("%w: nodes %s and nodes %s have different records in %s from offset %d on, and neither is a majority; %s",
 				ErrTwoHistories, humanize.IDs(ours), humanize.IDs(theirs), best.Name(), shared, howToChoose)
 		}
@@ -294,18 +307,18 @@ func (t contest) bestInside() (nodeCopy, error) {
 }
 
 // rivals reports whether c has another history than best, and may have the better claim. A later epoch has been elected over the
-// earlier ones, unless its log had gone back.
+// earlier ones, unless the partition's log or the metadata's had gone back.
 func (t contest) rivals(c, best nodeCopy) bool {
 	k, _ := compareHistories(c, best)
-	return k == clash || (k == differ && t.onPlugin)
+	return k == clash || (k == differ && (t.onPlugin || t.kept.isUnconfirmed()))
 }
 
 // siding returns the nodes whose copies have records of a's history that b lacks.
-func (t contest) siding(a, b nodeCopy) (nodes []int32) {
-	for _, c := range t.where(func(c nodeCopy) bool { return c.forksFrom(b) && !c.forksFrom(a) }) {
-		nodes = append(nodes, c.node)
-	}
-	return nodes
+func (t contest) siding(a, b nodeCopy) []int32 {
+	return nodesOf(t.where(func(c nodeCopy) bool {
+		containsA := c.End >= a.End && c.continues(a) && a.forksFrom(b) // it may have deleted what would show the fork
+		return c.forksFrom(b) && !c.forksFrom(a) || containsA
+	}))
 }
 
 func (t contest) quorum() int {
@@ -345,14 +358,14 @@ func (t contest) loses(c, best nodeCopy) bool {
 	case k == agree:
 		return t.apart(c, best) && c.End > best.End
 	case k == unknown: // best may have had other records at those offsets, and deleted them
-		return t.isOutside(c) || t.onPlugin || c.Disputed
+		return t.isOutside(c) || t.onPlugin || c.metadataOnPlugin || c.Disputed
 	case t.apart(c, best):
 		return true
 	case c.Suspect || best.Suspect:
 		return false
 	}
 	// Otherwise it is the tail of a deposed leader. What a store has lost looks the same.
-	return k == clash || t.onPlugin || c.Disputed || c.Committed > shared || len(t.siding(c, best)) > 1
+	return k == clash || t.onPlugin || t.kept.isUnconfirmed() || c.Disputed || c.Committed > shared || len(t.siding(c, best)) > 1
 }
 
 // deletedBy returns the offset before which c shows that best's records were deleted.

@@ -439,9 +439,9 @@ func TestAnEmptiedCopyDoesNotContinueEveryHistory(t *testing.T) {
 		"one of its nodes is left out":    {[]nodeCopy{emptied, forked(2, 8)}, nil, "refused"},
 		"the operator keeps the records":  {[]nodeCopy{emptied, forked(2, 15)}, []int32{2}, "[2] unclean [{orders-0 1 0 4}]"},
 		"the operator keeps the deletion": {[]nodeCopy{emptied, forked(2, 8)}, []int32{1}, "[1] unclean, 2 loses 0-8 []"},
-		"the others were only behind":     {[]nodeCopy{emptied, logOf(2, 8, 0, 0, 1, 1), logOf(3, 8, 0, 0, 1, 1)}, nil, "[1] unclean []"},
+		"the others may only be behind":   {[]nodeCopy{emptied, logOf(2, 8, 0, 0, 1, 1), logOf(3, 8, 0, 0, 1, 1)}, nil, "refused"},
 		"most have deleted the records":   {[]nodeCopy{emptied, emptiedAt(2, 10, -1), forked(3, 8)}, nil, "[1 2] unclean []"},
-		"the deletion is in a late epoch": {[]nodeCopy{forked(1, 8), emptiedAt(2, 10, -1)}, nil, "[2] unclean []"},
+		"the deletion is in a late epoch": {[]nodeCopy{forked(1, 8), emptiedAt(2, 10, -1)}, []int32{2}, "[2] unclean []"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan, err := NewPlan(Input{File: imageOf(t, onPlugin()...), Surveys: afterLoneLeader(t, tt.copies...), History: tt.chosen})
@@ -464,7 +464,7 @@ func TestAnEmptiedCopyTakesOnlyItsOwnHistoryFromAStore(t *testing.T) {
 		"a power cut has taken the later epoch from node 2": afterLoneLeader(t, emptied, logOf(2, 4, 0, 0, 1, 1)),
 		"node 2 has left the store in a restore":            leftOut,
 	} {
-		compared, err := Compare(surveys, nil)
+		compared, err := Compare(surveys, []int32{surveys[0].Node})
 		must.NoError(t, err)
 		filter, err := compared.ReplayFilter(1)
 		must.NoError(t, err)
@@ -554,7 +554,7 @@ func TestSeparateRestoresMayRepeatAnEpoch(t *testing.T) {
 	kept.Incarnation, kept.Log.Incarnation = "second", "second"
 	for epoch, want := range map[int64]string{first: "[1] unclean, 2 loses 0-25 whole", first - 1: "[2], 2 deletes 19"} {
 		kept.Copies, other.Copies = []partitiondirs.Copy{logOf(1, 20, epoch, 19).Copy}, []partitiondirs.Copy{logOf(2, 25, 0, 0, epoch, 18).Copy}
-		plan, err := NewPlan(Input{File: img, Surveys: []Survey{kept, other}, History: []int32{1}})
+		plan, err := NewPlan(Input{File: img, Surveys: withSamples([]Survey{kept, other}), History: []int32{1}})
 		must.NoError(t, err)
 		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
 			t.Errorf("epoch %d after a restore at %d: got %s, want %s", epoch, first, got, want)

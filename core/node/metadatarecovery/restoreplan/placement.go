@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/storage/log"
 )
@@ -25,6 +26,10 @@ type nodeCopy struct {
 	brokerEpoch int64  // of the node's metadata; see Position
 	excluded    bool   // the node has followed a history that is set aside
 	onPlugin    bool   // the node's own metadata has the partition there, so its log may have been in a store
+	// metadataOnPlugin reports that the node's metadata log may have been in a store.
+	metadataOnPlugin bool
+	// overruled reports that the copy counts as another history, although nothing proves that; see weighUnproven and weighDeletions.
+	overruled bool
 	// side matters because a store that has gone back gives out leader epochs again. It is keptSide unless the kept history has
 	// a replica that may lead.
 	side side
@@ -42,6 +47,7 @@ func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
 			id := partitionID{c.TopicID, c.Partition}
 			own := nodeCopy{node: s.Node, Copy: c, samples: s.Samples[c.Dir], incarnation: s.Incarnation, brokerEpoch: brokerEpoch, excluded: excluded}
 			own.onPlugin = kept.partitionOn(s.Node, id) != nil
+			own.metadataOnPlugin = !s.Copied.IsZero() && !configs.IsBuiltIn(s.Backend)
 			if side != keptSide && kept.hasCandidate(surveys, id) {
 				own.side = side
 			}
@@ -122,7 +128,7 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	}
 	p.noteLosers(name, isr, v.losers)
 	if !p.isTiered(t, n) { // its logs start where their uploads end, and the metadata records its deletions
-		p.noteDeletions(copies, isr, v.start)
+		p.noteDeletions(copies, isr, v)
 		p.noteDoubts(name, contest, v)
 	}
 	switch {
@@ -163,7 +169,8 @@ func (v verdict) setsAside(c nodeCopy) bool {
 func (p *Plan) isSplit() bool {
 	for t := range p.present().Topics() {
 		for n, part := range t.Partitions {
-			v, _ := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas).decide() // place reports the error
+			contest := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas)
+			v, _ := contest.decide() // place reports the error
 			if slices.ContainsFunc(v.losers, func(l loser) bool { return l.excluded }) {
 				return true
 			}
@@ -190,10 +197,11 @@ func (p *Plan) isTiered(t topic, n int32) bool {
 }
 
 // noteDeletions finds the copies that would serve deleted records if they led. A follower adopts its leader's start.
-func (p *Plan) noteDeletions(copies []nodeCopy, isr []int32, start int64) {
+func (p *Plan) noteDeletions(copies []nodeCopy, isr []int32, v verdict) {
 	for _, c := range copies {
-		if c.Start < start && slices.Contains(isr, c.node) {
-			p.deletions[c.node] = append(p.deletions[c.node], partitiondirs.Deletion{Copy: c.Copy, Before: start})
+		if c.Start < v.start && slices.Contains(isr, c.node) {
+			deletion := partitiondirs.Deletion{Copy: c.Copy, Before: v.start, Doubtful: c.Disputed || v.startIsUnproven}
+			p.deletions[c.node] = append(p.deletions[c.node], deletion)
 		}
 	}
 }

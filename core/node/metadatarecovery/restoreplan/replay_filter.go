@@ -13,6 +13,11 @@ import (
 type settled struct {
 	epochs []log.EpochMark
 	end    int64
+	// last is the copy's last batch. A backend with another one there has another history.
+	last log.Sample
+	// proofFrom is set for a copy that is set aside. It takes no batch from there on unless the backend has shown last, because
+	// a tail that it shares with the kept copies would hide that they differ.
+	proofFrom int64
 }
 
 // ReplayFilter returns what keeps a store that has gone back from writing its history to a node's partitions. That would
@@ -23,7 +28,7 @@ func (c *Comparison) ReplayFilter(node int32) (func(partitiondirs.Sink) partitio
 		return nil, err
 	}
 	return func(sink partitiondirs.Sink) partitiondirs.Sink {
-		forked := map[partitionID]bool{}
+		forked, proven := map[partitionID]bool{}, map[partitionID]bool{}
 		return func(topic metadata.UUID, partition int32, batches []byte) error {
 			id := partitionID{topic, partition}
 			s, ok := all[id]
@@ -35,7 +40,10 @@ func (c *Comparison) ReplayFilter(node int32) (func(partitiondirs.Sink) partitio
 					return err
 				}
 				superseded, foreign := s.judge(b)
-				forked[id] = forked[id] || foreign // later batches continue that history, even if their offsets fit
+				same, other := s.compareLast(b)
+				proven[id] = proven[id] || same
+				unproven := s.proofFrom > 0 && b.LastOffset() >= s.proofFrom && !proven[id]
+				forked[id] = forked[id] || foreign || other || unproven // later batches continue that history, even if their offsets fit
 				if superseded || forked[id] {
 					continue
 				}
@@ -62,6 +70,16 @@ func (s settled) judge(b record.Batch) (superseded, foreign bool) {
 		return false, isFirst && m.First.Differs(log.FingerprintOf(b))
 	}
 	return false, false
+}
+
+// compareLast reports whether b is known to be the copy's last batch, or to be another in its place.
+func (s settled) compareLast(b record.Batch) (same, other bool) {
+	if !s.last.Last || !s.last.IsIn(b) {
+		return false, false
+	}
+	stored := s.last
+	stored.Take(b)
+	return stored.Matches(s.last), stored.Fingerprint.Differs(s.last.Fingerprint) || stored.Residue.Differs(s.last.Residue)
 }
 
 // settledOn returns what is settled of a node's partitions on plugins.
@@ -103,26 +121,45 @@ func (t contest) settledOn(node int32, v verdict) settled {
 		return settled{}
 	}
 	own := t.copies[at]
-	// A store prefers the later epoch. A loser may complete its own history, which is then set aside.
-	againstStore := slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole || l.LastEpoch > v.best.LastEpoch })
-	// A crash may have taken the other history from every copy, so that only the store and the metadata still show it.
-	storeIsForeign := t.kept.lostStore && !own.excluded
-	if (againstStore || storeIsForeign) && !own.forksFrom(v.best) {
+	s := t.settledOffsets(own, v)
+	s.last = own.sampleAt(own.lastOffset())
+	if k, _ := compareHistories(own, v.best); v.setsAside(own) && (k == clash || k == unknown) {
+		s.proofFrom = own.End
+	}
+	return s
+}
+
+func (t contest) settledOffsets(own nodeCopy, v verdict) settled {
+	if t.distrustsStore(own, v) && !own.forksFrom(v.best) { // a loser may complete its own history, which is then set aside
 		return v.best.wholeHistory()
 	}
 	if own.isEmptied() {
 		return own.wholeHistory()
 	}
-	return settled{own.Epochs, t.heldByMajority(own)}
+	return settled{epochs: own.Epochs, end: t.heldByMajority(own)}
+}
+
+// distrustsStore reports whether the store may have another history than the kept one, and must not spread that to own.
+func (t contest) distrustsStore(own nodeCopy, v verdict) bool {
+	opposed := slices.ContainsFunc(t.copies, func(c nodeCopy) bool {
+		k, _ := compareHistories(c, v.best)
+		return v.setsAside(c) || k == clash || k != agree && c.LastEpoch > v.best.LastEpoch // a store prefers the later epoch
+	})
+	// A crash may have taken the other history from every copy, so that only the store and the metadata still show it.
+	lost := t.kept.lostStore && !own.excluded
+	// If only the minority's copies take the store's records, the plan can compare the two sides.
+	isAhead := func(c nodeCopy) bool { return !t.kept.behind.has(c.node) }
+	continuedAlone := !isAhead(own) && slices.ContainsFunc(t.copies, isAhead)
+	return opposed || lost || continuedAlone
 }
 
 // wholeHistory settles all of c's offsets. An emptied copy shows only that none of them had an epoch after its latest. If it took
 // the records after such an epoch, its start would seem to belong to their history, and would delete the earlier ones everywhere.
 func (c nodeCopy) wholeHistory() settled {
 	if latest := c.latestEpoch(); c.isEmptied() && latest >= 0 {
-		return settled{[]log.EpochMark{{Epoch: latest}}, c.End}
+		return settled{epochs: []log.EpochMark{{Epoch: latest}}, end: c.End}
 	}
-	return settled{c.Epochs, c.End}
+	return settled{epochs: c.Epochs, end: c.End}
 }
 
 // heldByMajority returns the offset up to which most replicas have the records of c.

@@ -8,7 +8,8 @@ import (
 )
 
 // SamplesToTake returns the batches that a node must read for its survey, once it has seen all surveys. Where two copies
-// overlap in a leader epoch, both read the batches at the ends of the overlap. Neither can know those by itself.
+// overlap in a leader epoch, both read the batches at the ends of the overlap. Neither can know those by itself. Each also reads
+// its own last batch, by which a replay recognizes its history.
 func SamplesToTake(surveys []Survey, node int32) partitiondirs.Samples {
 	wanted := partitiondirs.Samples{}
 	for _, copies := range copiesIn(surveys, history{}) {
@@ -29,12 +30,20 @@ func SamplesToTake(surveys []Survey, node int32) partitiondirs.Samples {
 // addSamples leaves out the batches that the marks already describe.
 func (c nodeCopy) addSamples(wanted partitiondirs.Samples, other nodeCopy) {
 	for _, m := range c.Epochs {
-		for _, s := range overlapIn(m.Epoch, c, other) {
+		samples := overlapIn(m.Epoch, c, other)
+		if m.Epoch == c.LastEpoch {
+			samples = append(samples, c.lastOffset())
+		}
+		for _, s := range samples {
 			if (s.Last || s.Offset != m.Start) && !slices.Contains(wanted[c.Dir], s) {
 				wanted[c.Dir] = append(wanted[c.Dir], s)
 			}
 		}
 	}
+}
+
+func (c nodeCopy) lastOffset() log.Sample {
+	return log.Sample{Epoch: c.LastEpoch, Offset: c.End - 1, Last: true}
 }
 
 // overlapIn returns the first and the last offset that both copies have in a leader epoch, or nil if there is none.
@@ -47,8 +56,7 @@ func overlapIn(epoch int32, a, b nodeCopy) []log.Sample {
 	if first > last {
 		return nil
 	}
-	bothEnd := a.End == b.End && last == a.End-1
-	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last, Last: bothEnd}}
+	return []log.Sample{{Epoch: epoch, Offset: first}, {Epoch: epoch, Offset: last, Last: last == min(a.End, b.End)-1}}
 }
 
 // compareSamples returns what the copies' batches say about one leader epoch: agree, clash or unknown. Only the last batch
@@ -62,8 +70,10 @@ func compareSamples(epoch int32, a, b nodeCopy) kinship {
 		}
 	}
 	switch {
-	case x.Fingerprint.Equals(y.Fingerprint), x.Residue.Equals(y.Residue):
+	case x.Matches(y):
 		return agree
+	case a.End != b.End: // compaction may have taken more from the longer one
+		return unknown
 	case x.Residue.Differs(y.Residue):
 		return clash
 	case x.Last && y.Last && a.node != b.node && (a.onPlugin || b.onPlugin): // one is unreadable, and both would be in sync
@@ -72,15 +82,15 @@ func compareSamples(epoch int32, a, b nodeCopy) kinship {
 	return unknown
 }
 
-// sampleAt returns what c's samples or marks say about an offset. It needs an epoch that c has.
+// sampleAt returns what c's samples or marks say about an offset.
 func (c nodeCopy) sampleAt(at log.Sample) log.Sample {
 	for _, s := range c.samples {
 		if s.Epoch == at.Epoch && s.Offset == at.Offset && s.Last == at.Last {
 			return s
 		}
 	}
-	if m := c.Epochs[c.markOf(at.Epoch)]; m.Start == at.Offset {
-		return log.Sample{Fingerprint: m.First}
+	if i := c.markOf(at.Epoch); i >= 0 && c.Epochs[i].Start == at.Offset {
+		return log.Sample{Fingerprint: c.Epochs[i].First}
 	}
 	return log.Sample{}
 }

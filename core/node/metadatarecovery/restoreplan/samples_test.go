@@ -80,6 +80,17 @@ func TestBatchesShowARepeatedEpoch(t *testing.T) {
 	}
 }
 
+// Node 1 has followed the others from offset 9 on, and has kept its own records in epoch 2.
+func TestALaterEpochHidesNoRepeatedOne(t *testing.T) {
+	img := imageOf(t, onPlugin()...)
+	full := func(node int32) nodeCopy { return logOf(node, 19, 1, 0, 2, 5, 3, 9) }
+	surveys := sampled(t, img, 1000, full(1), full(2), full(3))
+	surveys[0].Copies[0].Epochs[1].First++
+	if got, want := fateOf(t, Input{File: img, Surveys: surveys}), "[2 3] unclean, 1 loses 5-19 whole"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestARepeatedEpochWithoutAMajorityIsRefused(t *testing.T) {
 	img := imageOf(t, onPlugin()...)
 	_, err := NewPlan(Input{File: img, Surveys: sampled(t, img, 5, logOf(1, 19, 2, 7), logOf(2, 19, 1, 0, 2, 5))})
@@ -88,25 +99,14 @@ func TestARepeatedEpochWithoutAMajorityIsRefused(t *testing.T) {
 	}
 }
 
-// Node 1 has deleted all that the others have of epoch 2. On a store, it may have had other records there.
+// Node 1 has deleted all that the others have of epoch 2, and they have continued in epoch 3.
 func TestAnEpochWithoutACommonBatch(t *testing.T) {
-	onISR := orders(2, []int32{1, 2, 3}, 1, 2, 3)
-	for name, tt := range map[string]struct {
-		records []metadata.Record
-		others  []int64 // their epochs, up to offset 12
-		want    string
-	}{
-		"on a plugin":            {onPlugin(), []int64{2, 5}, "[1] unclean [{orders-0 [1] 2 5 12} {orders-0 [1] 3 5 12}] []"},
-		"on in-sync replicas":    {onISR, []int64{2, 5}, "[1] [] []"},
-		"the others have led on": {onPlugin(), []int64{2, 5, 3, 9}, "[2 3] unclean, 1 loses 13-19 [] [{orders-0 1 5 9}]"},
-	} {
-		img := imageOf(t, tt.records...)
-		plan, err := NewPlan(Input{File: img, Surveys: sampled(t, img, 5, logOf(1, 19, 2, 13), logOf(2, 12, tt.others...), logOf(3, 12, tt.others...))})
-		must.NoError(t, err)
-		report := plan.Report(2)
-		if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", report.Overtaken, report.Doubts); got != tt.want {
-			t.Errorf("%s: got %s, want %s", name, got, tt.want)
-		}
+	img := imageOf(t, onPlugin()...)
+	plan, err := NewPlan(Input{File: img, Surveys: sampled(t, img, 5, logOf(1, 19, 2, 13), logOf(2, 12, 2, 5, 3, 9), logOf(3, 12, 2, 5, 3, 9))})
+	must.NoError(t, err)
+	const want = "[2 3] unclean, 1 loses 13-19 [{orders-0 1 5 9}]"
+	if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", plan.Report(2).Doubts); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -121,56 +121,9 @@ func TestABatchAroundTheStartShowsAnotherHistory(t *testing.T) {
 	batch.SetLeaderEpoch(2)
 	same := log.FingerprintOf(batch)
 	for first, want := range map[log.Fingerprint]bool{same: false, same + 1: true} {
-		kept := settled{[]log.EpochMark{{Epoch: 2, Start: 7, First: first}}, 19}
+		kept := settled{epochs: []log.EpochMark{{Epoch: 2, Start: 7, First: first}}, end: 19}
 		if _, foreign := kept.judge(batch); foreign != want {
 			t.Errorf("the batch is from another history: %t, want %t", foreign, want)
-		}
-	}
-}
-
-// compacted takes the fingerprints from node 1's batches in epoch 2, except the first one if that is to stay.
-func compacted(surveys []Survey, firstStays bool) []Survey {
-	for _, samples := range surveys[0].Samples {
-		for i, s := range samples {
-			if s.Epoch == 2 {
-				samples[i].Fingerprint = 0
-			}
-		}
-	}
-	if !firstStays {
-		surveys[0].Copies[0].Epochs[1].First = 0
-	}
-	return surveys
-}
-
-// Node 1 has compacted the last batch that the others have, so nothing shows whether it had the same records there.
-func TestCompactionHidesNoRepeatedEpoch(t *testing.T) {
-	const setAside = "[1] unclean [{orders-0 [1] 2 0 12} {orders-0 [1] 3 0 12}] 1"
-	for name, tt := range map[string]struct {
-		records            []metadata.Record
-		first              nodeCopy
-		firstStays, forked bool
-		want               string
-	}{
-		"on a plugin":                      {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), want: setAside},
-		"its first batch was sent to both": {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), firstStays: true, want: setAside},
-		"a later epoch follows":            {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5, 3, 15), want: setAside},
-		"the metadata shows the fork":      {records: onPlugin(), first: logOf(1, 19, 1, 0, 2, 5), forked: true, want: "[2 3] unclean, 1 loses 0-19 whole [] 0"},
-		"on in-sync replicas":              {records: orders(2, []int32{1, 2, 3}, 1, 2, 3), first: logOf(1, 19, 1, 0, 2, 5), want: "[1] [] 0"},
-	} {
-		img := imageOf(t, tt.records...)
-		surveys := compacted(sampled(t, img, 6, tt.first, logOf(2, 12, 1, 0, 2, 5), logOf(3, 12, 1, 0, 2, 5)), tt.firstStays)
-		if tt.forked {
-			for i, s := range []Survey{holding(t, 1, img, 3, 45), holding(t, 2, img, 2, 46), holding(t, 3, img, 2, 46)} {
-				s.Copies, s.Samples = surveys[i].Copies, surveys[i].Samples
-				surveys[i] = s
-			}
-		}
-		plan, err := NewPlan(Input{File: img, Surveys: surveys})
-		must.NoError(t, err)
-		report := plan.Report(2)
-		if got := fmt.Sprint(outcomeOf(plan, ordersID, "orders-0"), " ", report.Overtaken, len(report.SetAside)); got != tt.want {
-			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
 	}
 }
