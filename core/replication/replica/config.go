@@ -48,6 +48,8 @@ type Config struct {
 	FS disk.FS
 	// Findings names the suspect records that stopped loglets have left. It may be nil.
 	Findings *logchecksum.Registry
+	// MetadataOnStore reports whether a store may have the metadata log. It must not block, and may be nil.
+	MetadataOnStore func() bool
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
 	// ISR. Default 10 s. Kafka: replica.lag.time.max.ms.

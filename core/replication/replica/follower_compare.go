@@ -29,7 +29,7 @@ var errNoBatch = errors.New("the leader has not sent the batch")
 // comparisonStep returns what the next fetch is for. The caller holds mu.
 func (r *followerRole) comparisonStep(l *leadership) comparison {
 	last := r.lastEpoch()
-	inDoubt := r.dispute.open || last < l.uncleanEpoch
+	inDoubt := r.dispute.open || last < l.uncleanEpoch || r.metadataOnStore
 	if last < 0 || !inDoubt || l.inISR(r.host.cfg.BrokerID) || r.leaderHighWatermark >= 0 {
 		return compared
 	}
@@ -93,8 +93,8 @@ func (r *followerRole) compareBatch(pos position, resp *kmsg.FetchResponseTopicP
 	return r.giveUpComparison(resp.LogStartOffset)
 }
 
-// giveUpComparison empties a log whose last batch the leader has compacted or tiered, if it has a dispute. An unclean election
-// alone is no reason to copy everything again.
+// giveUpComparison empties a log whose last batch the leader has compacted or tiered, if it has a dispute. Without one,
+// every replica of a compacted topic would be copied again after a long stop.
 func (r *followerRole) giveUpComparison(leaderStart int64) error {
 	if !r.dispute.open {
 		r.comparison = compared

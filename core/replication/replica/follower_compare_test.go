@@ -71,6 +71,21 @@ func TestADisputedFollowerComparesItsLastBatch(t *testing.T) {
 	}
 }
 
+// The metadata has gone back, so two brokers were elected in one epoch. The first has written a record alone.
+func TestAFollowerComparesIfTheMetadataIsOnAStore(t *testing.T) {
+	for _, onStore := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testCluster(t, 1, func(cfg *Config) { cfg.MetadataOnStore = func() bool { return onStore } })
+			topic := c.twoReplicas()
+			want := c.repeatEpoch(topic, [][]byte{batchOf("x")}, [][]byte{batchOf("a"), batchOf("b")}, func(*Partition) {})
+			c.awaitISR(topic, 1, 2)
+			if compared := bytes.Equal(c.recordsOn(1, topic), want); compared != onStore {
+				t.Errorf("on a store: %t, but the follower has compared its batch: %t", onStore, compared)
+			}
+		})
+	}
+}
+
 // The follower knows that its records are committed, so only an operator may give them up.
 func TestAFollowerWithOtherCommittedRecordsStaysOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
