@@ -37,7 +37,7 @@ func (b *Broker) requireMajority() {
 
 // metadataMayBeOnStore reports true on an observer, which does not know its backend's capabilities.
 func (b *Broker) metadataMayBeOnStore() bool {
-	d := b.consensus.Client.Describe()
+	d := b.consensus.Describe()
 	return d.OnStore() || b.consensus.Observer != nil && d.Capabilities == nil
 }
 
