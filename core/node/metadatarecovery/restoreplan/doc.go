@@ -12,7 +12,7 @@
 //
 // The nodes may have two histories: some were left out of an earlier restore, or a store has gone back and was continued.
 // Terms and epochs order nothing across such a fork. The plan therefore first chooses a history of the metadata
-// (history.go), and then one of each partition (partition_history.go). What it does not choose is set aside.
+// (history.go), and then one of each partition (contest.go). What it does not choose is set aside.
 //
 // Package metadatarecovery then builds the new metadata log and switches to it; see datadir.Restore. This package
 // writes no file.
