@@ -183,7 +183,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.buildMembership()
 	b.buildDelegates()
 	b.buildLocator()
-	cfg.Replica.MetadataOnStore = b.metadataMayBeOnStore
+	cfg.Replica.MetadataOnStore = func() bool { return client.Describe().OnStore() }
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
 	b.replicas.UseVitals(b.vitals)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})

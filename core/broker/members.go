@@ -35,12 +35,6 @@ func (b *Broker) requireMajority() {
 	b.consensus.Client = b.guarded
 }
 
-// metadataMayBeOnStore reports true on an observer, which does not know its backend's capabilities.
-func (b *Broker) metadataMayBeOnStore() bool {
-	d := b.consensus.Describe()
-	return d.OnStore() || b.consensus.Observer != nil && d.Capabilities == nil
-}
-
 // observe puts an observer's client in front of the metadata log, which has no backend yet.
 func (b *Broker) observe(node *Observer) {
 	var first uint64

@@ -163,8 +163,8 @@ func (c *Client) tryTurnLocal(position uint64) bool {
 	return true
 }
 
-// adopt updates the client's view from a source's. It returns false, and takes only the addresses, if the source has no
-// leader or an outdated one.
+// adopt updates the client's view from a source's. It returns false, and takes only the addresses and OnStore, if the source
+// has no leader or an outdated one.
 func (c *Client) adopt(v View) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,6 +173,7 @@ func (c *Client) adopt(v View) bool {
 	age := cmp.Or(cmp.Compare(v.Generation.Number, old.Generation.Number), cmp.Compare(v.Term, old.Term))
 	if v.Leader == consensus.NoLeader || age < 0 {
 		c.addAddressesLocked(v.Addresses, false)
+		c.view.OnStore = old.OnStore || v.OnStore // the broker applies this source's entries
 		return false
 	}
 	if age == 0 && v.ConfigIndex < old.ConfigIndex {

@@ -44,6 +44,27 @@ func TestFollowsWithoutDelay(t *testing.T) {
 	})
 }
 
+// storeClient is a member whose backend is on a store.
+type storeClient struct{ consensus.Client }
+
+func (storeClient) Describe() consensus.Description {
+	return consensus.Description{Capabilities: []consensus.Capability{consensus.CapExternalStore}}
+}
+
+func TestLearnsWhetherTheLogIsOnAStore(t *testing.T) {
+	bubble(t, func(t *testing.T, c *cluster) {
+		if c.observe(8, nil, 2).start().Describe().OnStore() {
+			t.Error("an observer of Raft believes that the log is on a store")
+		}
+		for id := int32(1); id <= 3; id++ {
+			c.serve(id, storeClient{c.log.Replica(uint64(id))})
+		}
+		if !c.observe(9, nil, 2).start().Describe().OnStore() {
+			t.Error("an observer does not know that the log is on a store")
+		}
+	})
+}
+
 func TestLeavesABadSource(t *testing.T) {
 	for name, tt := range map[string]struct {
 		fail   func(c *cluster, source int32)

@@ -17,13 +17,17 @@ const HealthState = "observer"
 // errObserver is returned by the operations that only the leader can perform.
 var errObserver = fmt.Errorf("%w: this node is an observer", consensus.ErrNotLeader)
 
-// Describe implements consensus.Client. An observer knows only the name of the members' backend.
+// Describe implements consensus.Client. An observer knows only the name of the members' backend, and whether it is on a store.
 func (c *Client) Describe() consensus.Description {
 	if c.isLocal() {
 		return c.local.Describe()
 	}
 	view, _ := c.View()
-	return consensus.Description{Backend: view.Generation.Backend}
+	d := consensus.Description{Backend: view.Generation.Backend}
+	if view.OnStore {
+		d.Capabilities = append(d.Capabilities, consensus.CapExternalStore)
+	}
+	return d
 }
 
 // LeaderFor implements consensus.Client. An observer has the role of a learner.

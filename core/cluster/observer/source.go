@@ -18,6 +18,7 @@ const maxWait = 10 * time.Second
 
 // Replica is the part of consensus.Client that a Source uses.
 type Replica interface {
+	Describe() consensus.Description
 	LeaderFor(consensus.GroupID) (consensus.Leadership, <-chan struct{})
 	ReadIndex(context.Context, consensus.GroupID) (index, term uint64, err error)
 }
@@ -61,6 +62,7 @@ func (s *Source) View() (v View, ok bool) {
 	v = View{Term: lead.Term, ConfigIndex: members.ConfigIndex, Members: members.Members, Addresses: map[int32]string{}}
 	v.Generation, ok = s.cfg.Generation()
 	v.Vacancy = s.cfg.Vacancy(v.Members)
+	v.OnStore = s.cfg.Replica.Describe().OnStore()
 	settled := v.Generation == before // otherwise the term may be the previous generation's
 	if settled && slices.ContainsFunc(v.Members, func(m consensus.Member) bool { return m.ReplicaID == lead.Leader }) {
 		v.Leader = lead.Leader

@@ -41,6 +41,8 @@ type View struct {
 	Generation  Generation         `json:"generation"`
 	// Vacancy reports that the leader offers a replica to the observers.
 	Vacancy bool `json:"vacancy,omitempty"`
+	// OnStore reports that an external store keeps the log.
+	OnStore bool `json:"on_store,omitempty"`
 }
 
 // fetchRequest asks for the entries after Position. The source responds when it has some, when its leader differs from
