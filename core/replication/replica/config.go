@@ -48,7 +48,7 @@ type Config struct {
 	FS disk.FS
 	// Findings names the suspect records that stopped loglets have left. It may be nil.
 	Findings *logchecksum.Registry
-	// MetadataOnStore reports whether a store may have the metadata log. It must not block, and may be nil.
+	// MetadataOnStore reports whether a store has the metadata log. It must not block, and may be nil.
 	MetadataOnStore func() bool
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the

@@ -119,7 +119,9 @@ func (f *fetcher) applyPart(p *followerRole, pos position, part *kmsg.FetchRespo
 // only logged at debug level.
 func (f *fetcher) settle(p *followerRole, pos position, err error) {
 	if err == nil {
-		delete(f.pauses, p)
+		if pos.step != comparingEpochs { // that step also succeeds in a comparison that keeps failing
+			delete(f.pauses, p)
+		}
 		return
 	}
 	if errors.Is(err, errNoRoom) || errors.Is(err, errNoBatch) { // such partitions resume together, because each fetch brings at least one whole batch

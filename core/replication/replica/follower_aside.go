@@ -3,22 +3,26 @@ package replica
 import (
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/core/cluster/election"
 )
 
-// The reasons that a dispute gives, each with the leader's id. A member on a store has a dispute without any evidence, so
+// The reasons for setting records aside, each with the leader's id. A member on a store has a dispute without any evidence, so
 // only a comparison of the logs justifies the first.
 const (
 	leaderLacks        = "the leader, broker %d, lacked acknowledged records"
+	leaderHasOthers    = "the leader, broker %d, has other records in the same leader epoch"
+	leaderMayLack      = "the leader, broker %d, lacked these records after a crash; they were acknowledged only if acks was 1, or the metadata's store has gone back"
 	leaderHasDeleted   = "the leader, broker %d, has deleted these offsets, and may have had other records there"
 	leaderHasRewritten = "the leader, broker %d, has compacted or tiered these offsets, and may have had other records there"
 )
 
 // suspicion returns why the leader may lack acknowledged records of this log even above its high watermark, whose
 // checkpoint may be stale, or "". The caller holds mu.
-func (r *followerRole) suspicion() string { return r.suspicionOr(leaderLacks) }
+func (r *followerRole) suspicion() string { return r.suspicionOr(leaderLacks, leaderMayLack) }
 
-// suspicionOr is like suspicion. disputed is the reason to give for a dispute.
-func (r *followerRole) suspicionOr(disputed string) string {
+// suspicionOr is like suspicion, with the reasons to give for a dispute and for a crash.
+func (r *followerRole) suspicionOr(disputed, crashed string) string {
 	switch l, last := r.current(), r.lastEpoch(); {
 	case last < 0:
 	case last < l.uncleanEpoch:
@@ -27,14 +31,22 @@ func (r *followerRole) suspicionOr(disputed string) string {
 		return fmt.Sprintf("the log has reached leader epoch %d, but the metadata only %d", last, l.epoch)
 	case r.dispute.open:
 		return fmt.Sprintf(disputed, l.leader)
+	case r.mayHaveMissedRollback():
+		return fmt.Sprintf(crashed, l.leader)
 	}
 	return ""
+}
+
+// mayHaveMissedRollback reports whether the log may have records that were acknowledged under an election or an ISR which the
+// metadata's store has lost. A node notices that by the position that it has saved, but a crash can leave an earlier one.
+func (r *followerRole) mayHaveMissedRollback() bool {
+	return r.metadataOnStore && r.leaderHighWatermark < 0 && r.host.risks.Of(r.key.dirID()) >= election.Crashed
 }
 
 // overtaken describes the removal of a log that ends before the leader's starts, and so cannot be compared with it. The
 // caller holds mu.
 func (r *followerRole) overtaken(leaderStart int64) discard {
-	x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicionOr(leaderHasDeleted)}
+	x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicionOr(leaderHasDeleted, leaderHasDeleted)}
 	if x.doubt == "" || r.pastRetention() {
 		x.deletedBefore = leaderStart
 	}

@@ -58,7 +58,11 @@ func (r *followerRole) compare(pos position, resp *kmsg.FetchResponseTopicPartit
 	case code == protocol.OffsetOutOfRange: // the next fetch finds the log overtaken
 		return nil
 	case code == protocol.OffsetMovedToTieredStorage:
-		return r.giveUpComparison(resp.LogStartOffset)
+		x := r.uncomparable(resp.LogStartOffset)
+		if r.suspicion() == "" { // the object store has these offsets, as for any follower that is this far behind
+			x.copiedBefore = pos.end()
+		}
+		return r.giveUpComparison(x)
 	case code != protocol.None:
 		return protocol.Errorf(code, "the leader refused a fetch of %s", r)
 	case len(resp.RecordBatches) == 0:
@@ -88,19 +92,21 @@ func (r *followerRole) compareBatch(pos position, resp *kmsg.FetchResponseTopicP
 		return nil
 	case own.Fingerprint.Differs(theirs.Fingerprint):
 		_, start, _ := r.log.EndOffsetForEpoch(pos.lastEpoch - 1)
-		return r.truncate(divergence{at: max(start, r.log.Start()), leaderStart: resp.LogStartOffset, epoch: pos.lastEpoch})
+		return r.truncate(divergence{
+			at: max(start, r.log.Start()), leaderStart: resp.LogStartOffset, epoch: pos.lastEpoch,
+			doubt: fmt.Sprintf(leaderHasOthers, pos.leader),
+		})
 	}
-	return r.giveUpComparison(resp.LogStartOffset)
+	return r.giveUpComparison(r.uncomparable(resp.LogStartOffset))
 }
 
-// giveUpComparison empties a log whose last batch the leader has compacted or tiered, if it has a dispute. Without one,
-// every replica of a compacted topic would be copied again after a long stop.
-func (r *followerRole) giveUpComparison(leaderStart int64) error {
-	if !r.dispute.open {
-		r.comparison = compared
-		return nil
-	}
-	x := discard{restart: &restart{at: max(leaderStart, 0), atOnce: true}, doubt: fmt.Sprintf(leaderHasRewritten, r.current().leader)}
+// uncomparable describes the removal of a log whose last batch the leader has compacted or tiered.
+func (r *followerRole) uncomparable(leaderStart int64) discard {
+	return discard{restart: &restart{at: max(leaderStart, 0), atOnce: true}, doubt: fmt.Sprintf(leaderHasRewritten, r.current().leader)}
+}
+
+// giveUpComparison empties the log, which would otherwise join the ISR with records that nobody has compared.
+func (r *followerRole) giveUpComparison(x discard) error {
 	if err := r.discarder.check(x); err != nil {
 		return err
 	}

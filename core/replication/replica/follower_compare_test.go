@@ -7,8 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -82,6 +86,9 @@ func TestAFollowerComparesIfTheMetadataIsOnAStore(t *testing.T) {
 			if compared := bytes.Equal(c.recordsOn(1, topic), want); compared != onStore {
 				t.Errorf("on a store: %t, but the follower has compared its batch: %t", onStore, compared)
 			}
+			if onStore {
+				wantAside(t, c.nodes[1].m, "t[1]")
+			}
 		})
 	}
 }
@@ -98,6 +105,11 @@ func TestAFollowerWithOtherCommittedRecordsStaysOut(t *testing.T) {
 		if isr := c.image.Load().Partition(topic, 0).ISR; len(isr) != 1 || bytes.Equal(c.recordsOn(1, topic), want) {
 			t.Fatalf("the ISR is %v, or the follower has given up its records", isr)
 		}
+		before := c.reads.Load()
+		pass(time.Second)
+		if reads, most := c.reads.Load()-before, 3*int64(time.Second/c.nodes[1].m.cfg.BackoffMax); reads > most {
+			t.Errorf("the follower has fetched %d times in a second, want it to back off to at most %d", reads, most)
+		}
 		c.commit(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "t"}, Name: "unclean.leader.election.enable", Value: new("true")})
 		c.awaitISR(topic, 1, 2)
 		if !bytes.Equal(c.recordsOn(1, topic), want) {
@@ -107,25 +119,113 @@ func TestAFollowerWithOtherCommittedRecordsStaysOut(t *testing.T) {
 	})
 }
 
-// The leader has compacted the follower's last batch away.
+// setback is what has happened to a follower by the time that it returns, outside the ISR.
+type setback struct{ disputed, unclean, onStore, crashed bool }
+
+// after runs f on a follower that has three records, of which two are committed.
+func (s setback) after(t *testing.T, f func(*testing.T, fixture)) {
+	t.Helper()
+	asFollower(t, func(t *testing.T, p fixture) {
+		p.must(p.receive(p.response(3, 2)))
+		p.elect(metadata.NoLeader)
+		p.m.risks.NoteDispute(p.key.dirID(), s.disputed)
+		p.host.cfg.MetadataOnStore = func() bool { return s.onStore }
+		if s.crashed {
+			p.must(p.m.risks.Raise(p.key.dirID(), election.Crashed))
+		}
+		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: []int32{2}, Unclean: s.unclean})
+		f(t, p)
+	}, "retention.ms", "-1")
+}
+
 func TestAFollowerThatCannotCompareStartsOver(t *testing.T) {
-	for disputed, want := range map[bool][]string{true: {"orders[0 1 2]"}, false: nil} {
-		asFollower(t, func(t *testing.T, p fixture) {
-			p.must(p.receive(p.response(3, 3)))
-			p.elect(metadata.NoLeader)
-			p.m.risks.NoteDispute(p.key.dirID(), disputed)
-			p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: []int32{2}, Unclean: !disputed})
+	compacted := func(p fixture) *kmsg.FetchResponseTopicPartition {
+		later := p.response(1, 9)
+		record.Batch(later.RecordBatches).SetBaseOffset(5)
+		return later
+	}
+	tiered := func(p fixture) *kmsg.FetchResponseTopicPartition {
+		resp := p.response(0, 9)
+		resp.ErrorCode = int16(protocol.OffsetMovedToTieredStorage)
+		return resp
+	}
+	all := []string{"orders[0 1 2]"}
+	for name, tt := range map[string]struct {
+		setback
+		answer func(fixture) *kmsg.FetchResponseTopicPartition
+		aside  []string
+	}{
+		"compacted, with a dispute":            {setback{disputed: true}, compacted, all},
+		"compacted, after an unclean election": {setback{unclean: true}, compacted, all},
+		"compacted, on a store":                {setback{onStore: true}, compacted, all},
+		"tiered, with a dispute":               {setback{disputed: true}, tiered, all},
+		"tiered, on a store after a crash":     {setback{onStore: true, crashed: true}, tiered, all},
+		"tiered, on a store":                   {setback{onStore: true}, tiered, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tt.after(t, func(t *testing.T, p fixture) {
+				p.must(p.receive(p.response(0, 9)))
+				if pos := p.position(); pos.offset != 2 {
+					t.Fatalf("the follower fetches from offset %d, want its last one", pos.offset)
+				}
+				p.must(p.receive(tt.answer(p)))
+				wantAside(t, p.m, tt.aside...)
+				if start, end, step := p.log.Start(), p.log.End(), p.position().step; start != end || step != compared {
+					t.Errorf("the log has the offsets from %d up to %d, and the comparison is at step %d", start, end, step)
+				}
+			})
+		})
+	}
+}
+
+// A report's response shows only that the leader epochs fit.
+func TestAReportEndsNoComparison(t *testing.T) {
+	for _, s := range []setback{{onStore: true}, {unclean: true}, {disputed: true}} {
+		s.after(t, func(t *testing.T, p fixture) {
+			p.inSync.follower.learnHighWatermark(p.position(), p.response(0, 9))
+			if step := p.position().step; step != comparingEpochs {
+				t.Errorf("%+v: the comparison is at step %d", s, step)
+			}
+			p.wantOffsets(0, 2, 3)
+		})
+	}
+}
+
+// A batch that a quota has left out, or that is damaged, decides nothing.
+func TestAComparisonWaitsForAnIntactBatch(t *testing.T) {
+	for _, batches := range [][]byte{nil, append(batchOf("a")[:record.HeaderSize], "damaged"...)} {
+		setback{onStore: true}.after(t, func(t *testing.T, p fixture) {
 			p.must(p.receive(p.response(0, 9)))
-			if pos := p.position(); pos.offset != 2 {
-				t.Fatalf("the follower fetches from offset %d, want its last one", pos.offset)
+			resp := p.response(0, 9)
+			resp.RecordBatches = batches
+			if err := p.receive(resp); err == nil || p.position().step != comparingEpochs {
+				t.Errorf("got %v at step %d, want a pause before the comparison begins again", err, p.position().step)
 			}
-			later := p.response(1, 9)
-			record.Batch(later.RecordBatches).SetBaseOffset(5)
-			p.must(p.receive(later))
-			wantAside(t, p.m, want...)
-			if empty := p.log.Start() == p.log.End(); empty != disputed || p.position().step != compared {
-				t.Errorf("disputed %t: the log is empty: %t, and the comparison is at step %d", disputed, empty, p.position().step)
-			}
-		}, "retention.ms", "-1")
+			p.wantOffsets(0, 2, 3)
+		})
+	}
+}
+
+// The store may have lost the change of the ISR under which the last record was acknowledged.
+func TestACrashOnAStoreMakesAFollowerKeepItsTail(t *testing.T) {
+	for _, s := range []setback{{}, {onStore: true}, {crashed: true}, {onStore: true, crashed: true}} {
+		var cut, overtaken []string
+		if s.onStore && s.crashed {
+			cut, overtaken = []string{"orders[2]"}, []string{"orders[0 1 2]"}
+		}
+		s.after(t, func(t *testing.T, p fixture) {
+			resp := p.divergence(2)
+			resp.DivergingEpoch.Epoch = p.log.EpochAt(1)
+			p.must(p.receive(resp))
+			p.wantOffsets(0, 2, 2)
+			wantAside(t, p.m, cut...)
+		})
+		s.after(t, func(t *testing.T, p fixture) {
+			resp := p.response(0, 9)
+			resp.ErrorCode, resp.LogStartOffset = int16(protocol.OffsetOutOfRange), 7
+			p.must(p.receive(resp))
+			p.wantOffsets(7, 7, 7)
+			wantAside(t, p.m, overtaken...)
+		})
 	}
 }

@@ -22,7 +22,8 @@ type divergence struct {
 	// suspect means that the log has records of a stopped loglet; see suspectsFrom.
 	suspect     bool
 	leaderStart int64
-	epoch       int32 // the one that was compared
+	epoch       int32  // the one that was compared
+	doubt       string // set if the divergence itself shows that the leader has another history
 }
 
 // divergenceOf finds the end of the diverging epoch, on the leader or locally, whichever is earlier.
@@ -89,7 +90,7 @@ func (r *followerRole) truncate(v divergence) error {
 // truncation describes the removal of the records from offset to on, or of all. That may be more than the divergence asks
 // for, and the leader has the difference only if the divergence is exact.
 func (r *followerRole) truncation(v divergence, to int64, all bool) discard {
-	x := discard{from: to, doubt: r.suspicion()}
+	x := discard{from: to, doubt: cmp.Or(v.doubt, r.suspicion())}
 	if all {
 		x.from = r.log.Start()
 		x.restart = &restart{at: v.leaderStart, atOnce: true}

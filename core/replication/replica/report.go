@@ -183,15 +183,17 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 }
 
 // learnHighWatermark applies the high watermark from a report's response. It stays valid throughout the leader
-// epoch, even if the position has advanced. During a dispute it is ignored, so that the leader sends it with a fetch's response,
-// which can end the dispute.
+// epoch, even if the position has advanced. It is ignored during a dispute or a comparison, because only a fetch's response may
+// end those, and the leader then sends it with one.
 func (r *followerRole) learnHighWatermark(pos position, part *kmsg.FetchResponseTopicPartition) {
 	if part.ErrorCode != int16(protocol.None) || part.DivergingEpoch.EndOffset >= 0 {
 		return
 	}
 	r.mu.Lock()
 	mark := int64(-1)
-	if l := r.current(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && !r.dispute.open {
+	l := r.current()
+	follows := l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch
+	if follows && !r.dispute.open && r.comparisonStep(l) == compared {
 		mark = r.followHighWatermark(part.HighWatermark)
 	}
 	r.mu.Unlock()
