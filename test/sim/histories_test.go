@@ -39,6 +39,18 @@ var historyGuards = []compoundGuard{
 		"if firstClash >= 0", "$0 && !OFF", // a restore would mend the replica
 		"if beganApart || issuedTwice(x.Epoch, a, b)", "$0 || batches == clash",
 	}},
+	{"a dispute is saved before the first commit", "on slow disks", []string{"if !r.unsavedDispute.CompareAndSwap(true, false)", "$0 || OFF"}},
+	{"a follower compares if the metadata is on a store", "returns with other records", []string{
+		"last < l.uncleanEpoch || r.metadataOnStore", "$0 && !OFF",
+	}},
+	{"a follower that cannot compare starts over", "returns with other records", []string{
+		"func (r *followerRole) giveUpComparison(x discard) error {", "$0 if OFF { r.comparison = compared; return nil };",
+	}},
+	{"a batch that differs is set aside", "returns with other records", []string{
+		"x := discard{from: to, doubt: cmp.Or(v.doubt, r.suspicion())}", `if OFF { v.doubt = "" }; $0`,
+	}},
+	{"a report ends no comparison", "returns with other records", []string{"&& r.comparisonStep(l) == compared", "&& (r.comparisonStep(l) == compared || OFF)"}},
+	{"a crash on a store makes a tail doubtful", "loses a change of the ISR", []string{"case r.mayHaveMissedRollback()", "$0 && !OFF"}},
 	{"a store's overtaken records are set aside", "behind a lone leader", []string{
 		"t.onPlugin || c.metadataOnPlugin || c.Disputed", "($0) && !OFF",
 		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",

@@ -12,7 +12,7 @@
 //	ordeal.go       one of them lasts, beside features.go; probes.go and leaders.go check that the others carry on
 //	situation.go    one of them lasts in other layouts, or beside a second fault; situation_clients.go checks the records
 //	migration.go    a mirror of the Kafka cluster that origin.go models
-//	saga.go         two histories and restores; saga_chronicle.go checks what is kept
+//	saga.go         two histories and restores; saga_chronicle.go notes what is owed, and saga_checks.go checks it
 //	history.go      what clients observed, and the invariants that judge it
 //	shares.go       a share group, whose consumers are in worker.go and invariants in share_history.go
 //	tiers.go        tiered topics on store.go; auditor_tiers.go, historian.go and archivist.go check them

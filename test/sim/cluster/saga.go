@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -50,6 +51,13 @@ var hiddenEpisodes = []episode{
 	{"a compaction hides other records", (*narrator).compactOtherRecords},
 }
 
+// In the returning episodes, a replica returns with records that its node takes for the cluster's. They need the metadata on the
+// database too.
+var returningEpisodes = []episode{
+	{"the store loses a change of the ISR", (*narrator).loseShrink},
+	{"a replica returns with other records", (*narrator).returnWithOtherRecords},
+}
+
 // sagaOf takes the first episodes in turn.
 func sagaOf(s seed) saga {
 	r := s.stream("saga")
@@ -62,6 +70,12 @@ func sagaOf(s seed) saga {
 	}
 	if r.IntN(8) == 0 {
 		g.episodes[0], g.metadataOnDatabase = oneOf(r, hiddenEpisodes...), true
+	}
+	if r.IntN(10) == 0 {
+		g.episodes[0], g.metadataOnDatabase = oneOf(r, returningEpisodes...), true
+	}
+	if r.IntN(10) == 0 {
+		g.episodes = slices.Insert(g.episodes, 0, episode{"a topic moves onto the store on slow disks", (*narrator).moveOntoStoreSlowly})
 	}
 	return g
 }

@@ -4,18 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/metadatarecovery/restoreplan"
-	"github.com/quorate/quorate/core/replication/partitiondirs"
 	"github.com/quorate/quorate/core/sleep"
-	"github.com/quorate/quorate/protocol/record"
 )
 
 const (
@@ -24,6 +19,7 @@ const (
 	rightHistoryIsKept     invariant = "a restore keeps the right history"
 	leftOutNodesStop       invariant = "a node that was left out stops"
 	epochsHaveOneLeader    invariant = "a recorded leader epoch has one leader"
+	disputesAreDurable     invariant = "a leader on a store remembers its doubt"
 	restoresSucceed        invariant = "a restore succeeds, or says how to choose"
 	offsetsFitRecords      invariant = "committed offsets belong to the kept history"
 	transactionsEnd        invariant = "no transaction hangs"
@@ -329,217 +325,13 @@ func (e *era) countHeads(incarnation string, d *database) {
 	}
 }
 
-// checkEpochs fails if two brokers have acknowledged records in one leader epoch, although a metadata log on Raft had recorded it
-// for the first. A consumer could not notice that the records which it has read are gone.
-func (h *chronicle) checkEpochs(t target) {
-	epochs := map[string]int32{} // by value
-	for _, m := range h.c.machines {
-		for _, e := range m.intactRecords(t.String()) {
-			epochs[e.value] = e.epoch
-		}
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	recorded := map[int32]*fact{}
-	for _, f := range h.records {
-		epoch, found := epochs[f.value]
-		if !found || h.era(f.before.process.founding).onDatabase {
-			continue
-		}
-		if first := recorded[epoch]; first != nil && first.machine != f.machine {
-			h.c.history.violate(epochsHaveOneLeader, anyPartition, "%v has acknowledged %v in epoch %d, and %v %v", first.machine, first, epoch, f.machine, f)
-		}
-		if f.before.epoch >= epoch {
-			recorded[epoch] = f
-		}
-	}
-}
-
-// holdings has the records in the partitions of some machines, by host.
-type holdings map[int32]map[entry]bool
-
-func (h *chronicle) recordsOn(machines []*machine) holdings {
-	held := holdings{}
-	for _, m := range machines {
-		held[int32(m.host)] = map[entry]bool{}
-		for _, t := range sagaPartitions {
-			for _, e := range m.intactRecords(t.String()) {
-				held[int32(m.host)][entry{offset: e.offset, value: e.value}] = true
-			}
-		}
-	}
-	return held
-}
-
-// has reports whether a node had a fact before a restore.
-func (held holdings) has(s restoreplan.Survey, f *fact) bool {
-	switch f.kind {
-	case aRecord:
-		return held[s.Node][entry{offset: f.offset, value: f.value}]
-	case aQuota:
-		return bytes.Contains(s.Metadata, []byte(f.value))
-	}
-	return slices.ContainsFunc(s.Copies, func(c partitiondirs.Copy) bool { return c.Own && c.Name() == f.target.String() && c.Start >= f.offset })
-}
-
-// noteRestore checks which era a restore has continued, and begins the next one with what that owes.
-func (h *chronicle) noteRestore(r *restoration, held holdings) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	source := r.plan.Source().Node
-	if r.history != nil {
-		source = r.history[0]
-	}
-	chosen := r.found[slices.IndexFunc(r.found, func(s restoreplan.Survey) bool { return s.Node == source })]
-	kept := h.era(chosen.Incarnation)
-	if r.history == nil {
-		h.checkChoice(r, kept)
-	}
-	heirs := h.surveysOf(r, kept)
-	next := newEra(r.machines, r.onto, kept)
-	for _, f := range kept.owed {
-		holders := len(slices.DeleteFunc(slices.Clone(heirs), func(s restoreplan.Survey) bool { return !held.has(s, f) }))
-		// If all nodes take part, a record is owed even if none of them has kept it in its partition.
-		guaranteed := f.kind == aRecord && len(heirs) == len(kept.voters) && !h.isExcused(f)
-		var owed bool
-		switch {
-		case r.file != nil && f.kind == aQuota: // a node's copy may lag behind its log
-			owed = bytes.Contains(snapshotOf(r.file), []byte(f.value)) && !kept.doubtful[f]
-		case r.history != nil:
-			owed = held.has(chosen, f) && !kept.doubtful[f]
-		case kept.doubtful[f]:
-			owed = holders >= metadata.Majority(brokers)
-		default:
-			owed = holders > 0 || guaranteed
-		}
-		if owed {
-			settled := *f
-			settled.database = nil // the partitions or the new log have it now
-			next.owed = append(next.owed, &settled)
-		}
-	}
-	h.eras[r.incarnation] = next
-}
-
-func (h *chronicle) surveysOf(r *restoration, e *era) []restoreplan.Survey {
-	return slices.DeleteFunc(slices.Clone(r.found), func(s restoreplan.Survey) bool { return h.era(s.Incarnation) != e })
-}
-
-// checkChoice verifies a restore that has chosen among several eras by itself.
-func (h *chronicle) checkChoice(r *restoration, kept *era) {
-	// Only clocks tell whether the nodes that were left out have run before a restore or beside it.
-	clocksAgree := !slices.ContainsFunc(r.machines, func(m *machine) bool { return m.site.skew != 0 })
-	for _, s := range r.found {
-		other := h.era(s.Incarnation)
-		ordered := clocksAgree || other.descendsFrom(kept) // the same holds for two restores of different nodes
-		continued := ordered && other.born.After(kept.born) && !other.first.IsZero()
-		outlasted := other.last.After(kept.born) && other.last.After(kept.lastLeaseOf(other))
-		ranBeside := outlasted && len(h.surveysOf(r, other)) >= len(h.surveysOf(r, kept))
-		if other != kept && (continued || (ranBeside && clocksAgree)) {
-			h.c.history.violate(rightHistoryIsKept, anyPartition, "the restore has set aside the history of node %d, in which the cluster has continued", s.Node)
-		}
-	}
-}
-
-// owedBy returns the facts that the history of a running machine must serve.
-func (h *chronicle) owedBy(m *machine) []*fact {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	e := h.era(m.process.Load().founding)
-	return slices.DeleteFunc(slices.Clone(e.owed), func(f *fact) bool { return e.doubtful[f] })
-}
-
-// checkServed compares facts with the records and the metadata that were read after their acknowledgement.
-func (h *chronicle) checkServed(owed []*fact, served map[target][]entry, snapshot []byte) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, f := range owed {
-		switch log := served[f.target]; f.kind {
-		case aRecord:
-			if !h.mayBeDeleted[f.value] && !slices.ContainsFunc(log, func(e entry) bool { return e.offset == f.offset && e.value == f.value }) {
-				return &violation{rightHistoryIsKept, anyPartition, fmt.Sprintf("the cluster does not serve %v", f)}
-			}
-		case aQuota:
-			if !bytes.Contains(snapshot, []byte(f.value)) {
-				return &violation{changesAreDurable, anyPartition, fmt.Sprintf("the cluster has lost %v", f)}
-			}
-		case aDeletion:
-			if at := slices.IndexFunc(log, func(e entry) bool { return slices.Contains(f.deleted, e.value) }); at >= 0 {
-				h.c.history.violate(deletedStaysGone, anyPartition, "the cluster serves %v despite %v", log[at], f)
-			}
-		}
-	}
-	return nil
-}
-
-// notePowerCut notes the records whose last copy on a node is lost while cut runs.
-func (h *chronicle) notePowerCut(cut func()) {
-	before := h.census()
-	cut()
-	after := h.census()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for value := range before {
-		if !after[value] {
-			h.unsynced[value] = true
-		}
-	}
-}
-
-// isExcused reports whether a record is among the last ones that a power cut and a failed database may lose together.
-func (h *chronicle) isExcused(f *fact) bool {
-	return f.database != nil && h.unsynced[f.value] && h.databaseFailed.Load()
-}
-
-// checkNothingIsLost requires every acknowledged record, of any history, to be in a replica or set aside.
-func (h *chronicle) checkNothingIsLost() {
-	kept := h.census()
+// doubtRecordsAfter notes that the store has lost the ISR under which the latest records were acknowledged.
+func (h *chronicle) doubtRecordsAfter(dumped time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, f := range h.records {
-		if !kept[f.value] && !h.mayBeDeleted[f.value] && !h.isExcused(f) {
-			h.c.history.violate(nothingIsDestroyed, anyPartition, "%v, which %v has acknowledged, is on no disk", f, f.machine)
+		if f.acked.After(dumped) {
+			h.era(f.before.process.founding).doubtful[f] = true
 		}
 	}
-}
-
-// valuePrefix begins every value, and a full stop ends it.
-const valuePrefix = "fact-"
-
-// census returns the values in all partitions and in all that is set aside.
-func (h *chronicle) census() map[string]bool {
-	values := map[string]bool{}
-	for _, m := range h.c.machines {
-		for _, t := range sagaPartitions {
-			for _, e := range m.intactRecords(t.String()) {
-				values[e.value] = true
-			}
-		}
-		for name, content := range m.drive.Files() {
-			if !strings.Contains(name, "aside") && !strings.Contains(name, "-stray/") {
-				continue
-			}
-			for _, rest := range bytes.Split(content, []byte(valuePrefix))[1:] {
-				number, _, _ := bytes.Cut(rest, []byte("."))
-				values[valuePrefix+string(number)+"."] = true
-			}
-		}
-	}
-	return values
-}
-
-// intactRecords returns the records of a partition's directory up to the first hole, such as a power cut leaves.
-func (m *machine) intactRecords(dir string) (all []entry) {
-	batches, _ := m.drive.batches(filepath.Join(dataDir, dir)) // a partition that is missing has no records
-	for b, err := range record.Split(batches) {
-		if err != nil {
-			break
-		}
-		entries, err := decodeEntries(b)
-		if err != nil || (len(all) > 0 && b.BaseOffset() != all[len(all)-1].offset+1) {
-			break
-		}
-		all = append(all, entries...)
-	}
-	return all
 }

@@ -60,26 +60,11 @@ func (n *narrator) continueUnnoticed(ctx context.Context) {
 // itself, because the brokers repeat an epoch only after power cuts at rare moments.
 func (n *narrator) compactOtherRecords(ctx context.Context) {
 	const otherValue = "of another history"
-	t := target{"keyed", 0}
-	n.insist(ctx, func(ctx context.Context) error {
-		return existing(n.create(ctx, t.topic, 1, replicationSetting, oneOf(n.rand, isr, databaseBackend, databaseBackend)))
-	})
-	order := n.shuffled(n.machines)
-	write := func(value string) {
-		n.insist(ctx, func(ctx context.Context) error {
-			leader, err := n.leaderOf(ctx, order[1], t)
-			if err == nil {
-				_, err = n.send(ctx, leader, t, valuesOfOneKey("outdated", value), kmsg.ProduceRequest{Acks: -1})
-			}
-			return err
-		})
-	}
-	n.outlast(ctx)
-	write("common")
-	n.insist(ctx, func(context.Context) error { return n.wantHolders(t, "common", len(n.machines)) })
+	t, order := target{keyedTopic, 0}, n.shuffled(n.machines)
+	n.beginKeyed(ctx, oneOf(n.rand, isr, databaseBackend, databaseBackend), order[1])
 	n.stopBy(ctx, order[:1], time.Millisecond, stopBroker)
 	if !n.chance(3) {
-		write("later")
+		n.writeKeyed(ctx, order[1], "outdated", "later")
 	}
 	n.stop(ctx, order[1:])
 	if ctx.Err() != nil {
@@ -96,6 +81,33 @@ func (n *narrator) compactOtherRecords(ctx context.Context) {
 			return &violation{replicasAgree, anyPartition, fmt.Sprintf("only some replicas of %v have the record %q", t, otherValue)}
 		}
 		return nil
+	})
+}
+
+// keyedTopic is compacted only by the episodes.
+const keyedTopic = "keyed"
+
+// compactablePadding fills a segment, because a smaller one is not compacted at once.
+var compactablePadding = string(make([]byte, 100<<10))
+
+// beginKeyed creates keyedTopic, and gives all its replicas one batch.
+func (n *narrator) beginKeyed(ctx context.Context, replication string, via *machine) {
+	n.insist(ctx, func(ctx context.Context) error {
+		return existing(n.create(ctx, keyedTopic, 1, replicationSetting, replication))
+	})
+	n.outlast(ctx)
+	n.writeKeyed(ctx, via, "outdated", "common")
+	n.insist(ctx, func(context.Context) error { return n.wantHolders(target{keyedTopic, 0}, "common", len(n.machines)) })
+}
+
+func (n *narrator) writeKeyed(ctx context.Context, via *machine, values ...string) {
+	t := target{keyedTopic, 0}
+	n.insist(ctx, func(ctx context.Context) error {
+		leader, err := n.leaderOf(ctx, via, t)
+		if err == nil {
+			_, err = n.send(ctx, leader, t, valuesOfOneKey(values...), kmsg.ProduceRequest{Acks: -1})
+		}
+		return err
 	})
 }
 
@@ -121,19 +133,29 @@ func (n *narrator) wantHolders(t target, value string, want int) error {
 
 // replaceLastBatch rewrites the last two records of a stopped broker's partition, and compacts the first of them away.
 func (m *machine) replaceLastBatch(ctx context.Context, t target, value string) error {
+	return m.editLog(t, func(l *log.Log) error {
+		epoch := l.EpochAt(l.End() - 1)
+		if err := l.Truncate(l.End() - 2); err != nil {
+			return err
+		}
+		if _, err := l.AppendAsLeader(epoch, valuesOfOneKey(compactablePadding, value).Bytes(), log.AppendOptions{}); err != nil {
+			return err
+		}
+		return compact(ctx, l)
+	})
+}
+
+// editLog opens a stopped broker's partition.
+func (m *machine) editLog(t target, edit func(*log.Log) error) error {
 	m.drive.Kill() // accept writes again
 	l, err := log.Open(filepath.Join(dataDir, t.String()), log.DefaultConfig(), slog.New(slog.DiscardHandler), log.WithFS(m.drive))
 	if err != nil {
 		return err
 	}
-	end := l.End()
-	epoch := l.EpochAt(end - 1)
-	if err = l.Truncate(end - 2); err == nil {
-		padding := string(make([]byte, 100<<10)) // a smaller segment is not compacted at once
-		_, err = l.AppendAsLeader(epoch, valuesOfOneKey(padding, value).Bytes(), log.AppendOptions{})
-	}
-	if err == nil {
-		_, err = l.Clean(ctx, log.CleanPolicy{UpTo: end, Urgent: true, MapBytes: 1 << 20})
-	}
-	return errors.Join(err, l.Close())
+	return errors.Join(edit(l), l.Close())
+}
+
+func compact(ctx context.Context, l *log.Log) error {
+	_, err := l.Clean(ctx, log.CleanPolicy{UpTo: l.End(), Urgent: true, MapBytes: 1 << 20})
+	return err
 }
