@@ -50,7 +50,7 @@ var historyGuards = []compoundGuard{
 		"x := discard{from: to, doubt: cmp.Or(v.doubt, r.suspicion())}", `if OFF { v.doubt = "" }; $0`,
 	}},
 	{"a report ends no comparison", "returns with other records", []string{"&& r.comparisonStep(l) == compared", "&& (r.comparisonStep(l) == compared || OFF)"}},
-	{"a crash on a store makes a tail doubtful", "loses a change of the ISR", []string{"case r.mayHaveMissedRollback()", "$0 && !OFF"}},
+	{"a crash on a store makes a tail doubtful", "loses a change of the ISR", []string{"r.Of(id) >= election.Crashed && r.cfg.metadataOnStore()", "$0 && !OFF"}},
 	{"a store's overtaken records are set aside", "behind a lone leader", []string{
 		"t.onPlugin || c.metadataOnPlugin || c.Disputed", "($0) && !OFF",
 		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",

@@ -16,13 +16,17 @@ import (
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
-// Config describes a broker's data directory. All fields are required.
+// Config describes a broker's data directory. All fields but the last are required.
 type Config struct {
 	BrokerID int32
 	DataDir  string
 	FS       disk.FS
 	Commit   wal.CommitConfig // as returned by CommitConfig
+
+	MetadataOnStore func() bool // reports whether a store has the metadata log
 }
+
+func (c *Config) metadataOnStore() bool { return c.MetadataOnStore != nil && c.MetadataOnStore() }
 
 // Assignment is a replica that an image assigns to this broker.
 type Assignment struct {

@@ -13,7 +13,7 @@ type unassignedReplica struct {
 	since int32
 	// lastEpoch returns the leader epoch of its last record, or -1 if the other replicas are known to have all its records.
 	lastEpoch func() int32
-	// disputed says that a leader has lacked its committed records.
+	// disputed says that a leader may lack its acknowledged records.
 	disputed bool
 }
 

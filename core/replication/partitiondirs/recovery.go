@@ -41,7 +41,7 @@ func (d *Dir) recoverLastRun(img *metadata.Image, assigned map[PartitionID]Assig
 	if d.dirs, err = openPartitionDirs(&d.cfg, d.aside, d.risks, d.log); err != nil {
 		return err
 	}
-	scan, err := newStartupScan(d.dirs, img, assigned, own)
+	scan, err := newStartupScan(d.dirs, img, assigned, own, d.lossCheck.doubts)
 	if err != nil {
 		return err
 	}

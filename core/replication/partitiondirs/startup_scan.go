@@ -31,8 +31,8 @@ type startupScan struct {
 	catchments   []string             // entries for the commit log's records of missing partitions
 }
 
-// newStartupScan changes nothing. own holds the replicas of the last run.
-func newStartupScan(dirs *partitionDirs, img *metadata.Image, assigned map[PartitionID]Assignment, own HighWatermarks) (*startupScan, error) {
+// newStartupScan changes nothing. own holds the replicas of the last run, and doubts is lossCheck.doubts.
+func newStartupScan(dirs *partitionDirs, img *metadata.Image, assigned map[PartitionID]Assignment, own HighWatermarks, doubts func(PartitionID) bool) (*startupScan, error) {
 	s := &startupScan{partitionDirs: dirs, img: img, assigned: assigned, own: own, present: map[PartitionID]bool{}}
 	entries, err := listPartitions(dirs.fs, dirs.dataDir)
 	if err != nil {
@@ -45,7 +45,7 @@ func newStartupScan(dirs *partitionDirs, img *metadata.Image, assigned map[Parti
 	}
 	replicas := make([]unassignedReplica, len(s.unassigned))
 	for i, e := range s.unassigned {
-		replicas[i] = unassignedReplica{e.key(), dirs.moveEpochs.since(e.key()), func() int32 { return s.lastEpoch(e) }, dirs.risks.Disputed(e.key().id())}
+		replicas[i] = unassignedReplica{e.key(), dirs.moveEpochs.since(e.key()), func() int32 { return s.lastEpoch(e) }, doubts(e.key().id())}
 	}
 	s.dispositions = dispositionsOf(img, dirs.self, replicas)
 	return s, nil

@@ -147,7 +147,7 @@ func (c Config) commit() wal.CommitConfig {
 
 // DirConfig returns the part of the config that package partitiondirs needs.
 func (c Config) DirConfig() partitiondirs.Config {
-	return partitiondirs.Config{BrokerID: c.BrokerID, DataDir: c.DataDir, FS: c.fs(), Commit: c.commit()}
+	return partitiondirs.Config{BrokerID: c.BrokerID, DataDir: c.DataDir, FS: c.fs(), Commit: c.commit(), MetadataOnStore: c.MetadataOnStore}
 }
 
 // CommitDir returns the directory of the commit log.

@@ -3,8 +3,6 @@ package replica
 import (
 	"fmt"
 	"time"
-
-	"github.com/quorate/quorate/core/cluster/election"
 )
 
 // The reasons for setting records aside, each with the leader's id. A member on a store has a dispute without any evidence, so
@@ -12,7 +10,7 @@ import (
 const (
 	leaderLacks        = "the leader, broker %d, lacked acknowledged records"
 	leaderHasOthers    = "the leader, broker %d, has other records in the same leader epoch"
-	leaderMayLack      = "the leader, broker %d, lacked these records after a crash; they were acknowledged only if acks was 1, or the metadata's store has gone back"
+	leaderMayLack      = "the leader, broker %d, lacked these records after a crash, and they may have been acknowledged"
 	leaderHasDeleted   = "the leader, broker %d, has deleted these offsets, and may have had other records there"
 	leaderHasRewritten = "the leader, broker %d, has compacted or tiered these offsets, and may have had other records there"
 )
@@ -31,16 +29,10 @@ func (r *followerRole) suspicionOr(disputed, crashed string) string {
 		return fmt.Sprintf("the log has reached leader epoch %d, but the metadata only %d", last, l.epoch)
 	case r.dispute.open:
 		return fmt.Sprintf(disputed, l.leader)
-	case r.mayHaveMissedRollback():
+	case r.leaderHighWatermark < 0 && r.host.risks.MayHaveMissedRollback(r.key.dirID()):
 		return fmt.Sprintf(crashed, l.leader)
 	}
 	return ""
-}
-
-// mayHaveMissedRollback reports whether the log may have records that were acknowledged under an election or an ISR which the
-// metadata's store has lost. A node notices that by the position that it has saved, but a crash can leave an earlier one.
-func (r *followerRole) mayHaveMissedRollback() bool {
-	return r.metadataOnStore && r.leaderHighWatermark < 0 && r.host.risks.Of(r.key.dirID()) >= election.Crashed
 }
 
 // overtaken describes the removal of a log that ends before the leader's starts, and so cannot be compared with it. The

@@ -129,7 +129,7 @@ func (s setback) after(t *testing.T, f func(*testing.T, fixture)) {
 		p.must(p.receive(p.response(3, 2)))
 		p.elect(metadata.NoLeader)
 		p.m.risks.NoteDispute(p.key.dirID(), s.disputed)
-		p.host.cfg.MetadataOnStore = func() bool { return s.onStore }
+		p.images.onStore.Store(s.onStore)
 		if s.crashed {
 			p.must(p.m.risks.Raise(p.key.dirID(), election.Crashed))
 		}

@@ -14,7 +14,8 @@ import (
 )
 
 type images struct {
-	img atomic.Pointer[metadata.Image]
+	img     atomic.Pointer[metadata.Image]
+	onStore atomic.Bool
 }
 
 func (i *images) Current() *metadata.Image { return i.img.Load() }
@@ -44,6 +45,7 @@ func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) 
 		imgs.replay(t, metadata.ConfigRecord{Resource: r, Name: configs[i], Value: new(configs[i+1])})
 	}
 	cfg := testConfig(1, t.TempDir())
+	cfg.MetadataOnStore = imgs.onStore.Load
 	m := NewManager(cfg, imgs, nil, nil, nil, slog.New(slog.DiscardHandler), nil)
 	m.OnImage(nil, imgs.Current())
 	p, err := m.Partition(part.TopicID, 0)

@@ -54,8 +54,9 @@ func dirStatuses(self int32, parts []*Partition) iter.Seq[partitiondirs.Status] 
 }
 
 func dirRetired(p *Partition) partitiondirs.Retired {
+	risks, id := p.host.risks, p.key.dirID()
 	return partitiondirs.Retired{
-		Key: p.dirKey(), Log: p.log, Assigned: p.applied.part, Disputed: p.host.risks.Disputed(p.key.dirID()),
+		Key: p.dirKey(), Log: p.log, Assigned: p.applied.part, Disputed: risks.Disputed(id) || risks.MayHaveMissedRollback(id),
 		LastEpoch: p.lastEpoch, HighWatermark: p.highWatermark.Load, Fail: p.fail,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -177,6 +178,43 @@ func TestAMoveFreesItsSpaceAfterEarlierTrouble(t *testing.T) {
 				c.leaveSpare(topic)
 				c.start(1)
 				c.awaitFreed(1)
+			})
+		})
+	}
+}
+
+// The metadata's store may have lost the ISR under which the crashed replica has acknowledged its last records.
+func TestACrashOnAStoreKeepsAMovedReplica(t *testing.T) {
+	type life struct{ onStore, crashes, returnsFirst bool }
+	for l, kept := range map[life]bool{
+		{onStore: true, crashes: true}: true, {onStore: true, crashes: true, returnsFirst: true}: true,
+		{onStore: true}: false, {onStore: true, returnsFirst: true}: false,
+		{crashes: true}: false, {crashes: true, returnsFirst: true}: false,
+	} {
+		t.Run(fmt.Sprintf("%+v", l), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testCluster(t, 1, func(cfg *Config) { cfg.MetadataOnStore = func() bool { return l.onStore } })
+				topic := c.twoReplicas()
+				if l.crashes {
+					c.kill(1)
+				} else {
+					c.nodes[1].halt()
+				}
+				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(metadata.NoLeader), ISR: []int32{2}})
+				if l.returnsFirst {
+					c.start(1)
+					pass(time.Second)
+				}
+				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), Replicas: []int32{2}, ISR: []int32{2}})
+				if !l.returnsFirst {
+					c.start(1)
+				}
+				if !kept {
+					c.awaitFreed(1)
+					return
+				}
+				pass(time.Minute)
+				wantAside(t, c.nodes[1].m, "t[0]")
 			})
 		})
 	}
