@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,48 +16,50 @@ import (
 )
 
 func TestDeleteRecords(t *testing.T) {
-	c := testCluster(t, 3, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Second }) // a new start must end the long poll
-	topic := c.topic("orders", 1, []int32{1, 2, 3}, "segment.bytes", "400")
-	p := c.on(1, topic)
-	for i := range 40 {
-		c.mustProduce(p, AcksAll, strconv.Itoa(i))
-	}
-	before, err := p.DeleteRecords(t.Context(), 25)
-	if err != nil || before != 25 {
-		t.Fatalf("got %d, %v", before, err)
-	}
-	ctx, cancel := contextWithin(60 * time.Second)
-	defer cancel()
-	began := time.Now()
-	low, err := p.AwaitLowWatermark(ctx, before)
-	if err != nil || low != 25 {
-		t.Fatalf("low watermark %d, %v", low, err)
-	}
-	if took := time.Since(began); took > 15*time.Second {
-		t.Errorf("the followers were told after %v", took)
-	}
-	for id := range c.nodes {
-		if got := c.on(id, topic).State().Start; got != 25 {
-			t.Errorf("broker %d: log start is %d, want 25", id, got)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 3, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Second }) // a new start must end the long poll
+		topic := c.topic("orders", 1, []int32{1, 2, 3}, "segment.bytes", "400")
+		p := c.on(1, topic)
+		for i := range 40 {
+			c.mustProduce(p, AcksAll, strconv.Itoa(i))
 		}
-		c.await("the files are gone", func() bool { return c.on(id, topic).log.Size() < 1500 })
-	}
-	_, err = p.Read(readAt(24))
-	wantCode(t, err, protocol.OffsetOutOfRange)
-	if got := valuesOf(t, p, 40); !slices.Equal(got[len(got)-15:], numbers(25, 40)) {
-		t.Errorf("values from 25 on: got %v", got)
-	}
-	// The new start survives a crash and a leader change.
-	c.crash(1)
-	c.fence(1)
-	c.start(1)
-	c.await("there is a leader", func() bool { return c.image.Load().Partition(topic, 0).Leader > 1 })
-	if got, _, _, err := c.on(c.image.Load().Partition(topic, 0).Leader, topic).ListOffset(EarliestTimestamp, -1, ReadUncommitted); got != 25 || err != nil {
-		t.Errorf("new leader: earliest offset is %d, %v", got, err)
-	}
-	if got := c.on(1, topic).State().Start; got != 25 {
-		t.Errorf("after a crash: log start is %d, want 25", got)
-	}
+		before, err := p.DeleteRecords(t.Context(), 25)
+		if err != nil || before != 25 {
+			t.Fatalf("got %d, %v", before, err)
+		}
+		ctx, cancel := contextWithin(60 * time.Second)
+		defer cancel()
+		began := time.Now()
+		low, err := p.AwaitLowWatermark(ctx, before)
+		if err != nil || low != 25 {
+			t.Fatalf("low watermark %d, %v", low, err)
+		}
+		if took := time.Since(began); took > 15*time.Second {
+			t.Errorf("the followers were told after %v", took)
+		}
+		for id := range c.nodes {
+			if got := c.on(id, topic).State().Start; got != 25 {
+				t.Errorf("broker %d: log start is %d, want 25", id, got)
+			}
+			c.await("the files are gone", func() bool { return c.on(id, topic).log.Size() < 1500 })
+		}
+		_, err = p.Read(readAt(24))
+		wantCode(t, err, protocol.OffsetOutOfRange)
+		if got := valuesOf(t, p, 40); !slices.Equal(got[len(got)-15:], numbers(25, 40)) {
+			t.Errorf("values from 25 on: got %v", got)
+		}
+		// The new start survives a crash and a leader change.
+		c.crash(1)
+		c.fence(1)
+		c.start(1)
+		c.await("there is a leader", func() bool { return c.image.Load().Partition(topic, 0).Leader > 1 })
+		if got, _, _, err := c.on(c.image.Load().Partition(topic, 0).Leader, topic).ListOffset(EarliestTimestamp, -1, ReadUncommitted); got != 25 || err != nil {
+			t.Errorf("new leader: earliest offset is %d, %v", got, err)
+		}
+		if got := c.on(1, topic).State().Start; got != 25 {
+			t.Errorf("after a crash: log start is %d, want 25", got)
+		}
+	})
 }
 
 // A follower can become the leader while it waits for the disk to move its log start.

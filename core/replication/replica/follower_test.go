@@ -33,32 +33,34 @@ func heldDisks(disks map[int32]*faultFS) func(*Config) {
 }
 
 func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
-	disks := map[int32]*faultFS{}
-	c := testCluster(t, 2, heldDisks(disks))
-	topic := c.topic("orders", 1, []int32{1, 2})
-	leader, follower := c.on(1, topic), c.on(2, topic)
-	c.mustProduce(leader, AcksAll, "a")
-	release := disks[2].hold()
-	defer release()
-	var last Appended
-	for _, v := range []string{"b", "c", "d"} { // the sync of the first is stalled
-		last = c.mustProduce(leader, AcksLeader, v)
-		c.await("the follower has it in its page cache", func() bool { return follower.log.End() == last.End })
-	}
-	if durable := follower.log.Durable(); durable != 1 {
-		t.Fatalf("the follower has %d durable records while its disk is stalled", durable)
-	}
-	if s := leader.State(); s.HighWatermark != 1 {
-		t.Errorf("high watermark is %d, the follower has 1 durable record", s.HighWatermark)
-	}
-	release()
-	// The follower's fetch waits for records, for an hour.
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := leader.AwaitAcks(ctx, last, AcksAll); err != nil {
-		t.Errorf("acks=all after the follower's disk recovered: %v", err)
-	}
-	c.awaitMark(2, topic, last.End)
+	synctest.Test(t, func(t *testing.T) {
+		disks := map[int32]*faultFS{}
+		c := testCluster(t, 2, heldDisks(disks))
+		topic := c.topic("orders", 1, []int32{1, 2})
+		leader, follower := c.on(1, topic), c.on(2, topic)
+		c.mustProduce(leader, AcksAll, "a")
+		release := disks[2].hold()
+		defer release()
+		var last Appended
+		for _, v := range []string{"b", "c", "d"} { // the sync of the first is stalled
+			last = c.mustProduce(leader, AcksLeader, v)
+			c.await("the follower has it in its page cache", func() bool { return follower.log.End() == last.End })
+		}
+		if durable := follower.log.Durable(); durable != 1 {
+			t.Fatalf("the follower has %d durable records while its disk is stalled", durable)
+		}
+		if s := leader.State(); s.HighWatermark != 1 {
+			t.Errorf("high watermark is %d, the follower has 1 durable record", s.HighWatermark)
+		}
+		release()
+		// The follower's fetch waits for records, for an hour.
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := leader.AwaitAcks(ctx, last, AcksAll); err != nil {
+			t.Errorf("acks=all after the follower's disk recovered: %v", err)
+		}
+		c.awaitMark(2, topic, last.End)
+	})
 }
 
 // A follower catches up even if full-size responses time out on its link.
@@ -106,65 +108,69 @@ func TestLink(t *testing.T) {
 // A follower loses power before its fetched records are durable, restarts while still in the ISR, and
 // becomes the leader. None of the lost records may have been acknowledged.
 func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
-	disks := map[int32]*faultFS{}
-	c := testCluster(t, 3, heldDisks(disks))
-	topic := c.topic("orders", 1, []int32{1, 2, 3}, "min.insync.replicas", "2")
-	c.mustProduce(c.on(1, topic), AcksAll, "a")
-	defer disks[2].hold()()
-	b := c.mustProduce(c.on(1, topic), AcksLeader, "b")
-	c.await("the followers have it in their page caches", func() bool {
-		return c.on(2, topic).log.End() == b.End && c.on(3, topic).log.Durable() == b.End
-	})
-	if done, err := c.on(1, topic).Acked(b, AcksAll); done {
-		t.Fatalf("acknowledged (%v) before a member of the ISR has it on its disk", err)
-	}
-	c.crash(2)
-	c.isolate(2, true)
-	c.start(2)
-	c.elect(topic, 2)
-	if got := c.on(2, topic).log.End(); got != 1 {
-		t.Fatalf("the new leader has %d records after the power cut, want 1", got)
-	}
-	c.isolate(2, false)
-	last := c.mustProduce(c.on(2, topic), AcksAll, "c")
-	for id := range c.nodes {
-		c.awaitMark(id, topic, last.End)
-		if got := valuesOf(t, c.on(id, topic), last.End); len(got) != 2 || got[0] != "a" || got[1] != "c" {
-			t.Errorf("broker %d has %q", id, got)
+	synctest.Test(t, func(t *testing.T) {
+		disks := map[int32]*faultFS{}
+		c := testCluster(t, 3, heldDisks(disks))
+		topic := c.topic("orders", 1, []int32{1, 2, 3}, "min.insync.replicas", "2")
+		c.mustProduce(c.on(1, topic), AcksAll, "a")
+		defer disks[2].hold()()
+		b := c.mustProduce(c.on(1, topic), AcksLeader, "b")
+		c.await("the followers have it in their page caches", func() bool {
+			return c.on(2, topic).log.End() == b.End && c.on(3, topic).log.Durable() == b.End
+		})
+		if done, err := c.on(1, topic).Acked(b, AcksAll); done {
+			t.Fatalf("acknowledged (%v) before a member of the ISR has it on its disk", err)
 		}
-	}
+		c.crash(2)
+		c.isolate(2, true)
+		c.start(2)
+		c.elect(topic, 2)
+		if got := c.on(2, topic).log.End(); got != 1 {
+			t.Fatalf("the new leader has %d records after the power cut, want 1", got)
+		}
+		c.isolate(2, false)
+		last := c.mustProduce(c.on(2, topic), AcksAll, "c")
+		for id := range c.nodes {
+			c.awaitMark(id, topic, last.End)
+			if got := valuesOf(t, c.on(id, topic), last.End); len(got) != 2 || got[0] != "a" || got[1] != "c" {
+				t.Errorf("broker %d has %q", id, got)
+			}
+		}
+	})
 }
 
 // While a fetcher waits for the disk on one partition, it still reports the progress of the others.
 func TestOtherPartitionsAreReportedMeanwhile(t *testing.T) {
-	var waits atomic.Pointer[func()]
-	disks := map[int32]*faultFS{2: {renaming: func(to string) {
-		if wait := waits.Load(); wait != nil && strings.HasSuffix(to, "trimmed-0/log-checkpoint") {
-			(*wait)()
+	synctest.Test(t, func(t *testing.T) {
+		var waits atomic.Pointer[func()]
+		disks := map[int32]*faultFS{2: {renaming: func(to string) {
+			if wait := waits.Load(); wait != nil && strings.HasSuffix(to, "trimmed-0/log-checkpoint") {
+				(*wait)()
+			}
+		}}}
+		c := testCluster(t, 2, heldDisks(disks))
+		trimmed, orders := c.topic("trimmed", 1, []int32{1, 2}), c.topic("orders", 2, []int32{1, 2})
+		c.awaitMark(2, trimmed, c.mustProduce(c.on(1, trimmed), AcksAll, "a").End)
+		release := disks[2].hold()
+		defer release()
+		leader := c.on(1, orders)
+		a := c.mustProduce(leader, AcksLeader, "b")
+		c.await("the follower has it in its page cache", func() bool { return c.on(2, orders).log.End() == a.End })
+		over := make(chan error, 1)
+		waits.Store(new(func() {
+			waits.Store(nil)
+			release()
+			ctx, cancel := contextWithin(30 * time.Second)
+			defer cancel()
+			over <- leader.AwaitAcks(ctx, a, AcksAll)
+		}))
+		if _, err := c.on(1, trimmed).DeleteRecords(t.Context(), HighWatermarkOffset); err != nil {
+			t.Fatal(err)
 		}
-	}}}
-	c := testCluster(t, 2, heldDisks(disks))
-	trimmed, orders := c.topic("trimmed", 1, []int32{1, 2}), c.topic("orders", 2, []int32{1, 2})
-	c.awaitMark(2, trimmed, c.mustProduce(c.on(1, trimmed), AcksAll, "a").End)
-	release := disks[2].hold()
-	defer release()
-	leader := c.on(1, orders)
-	a := c.mustProduce(leader, AcksLeader, "b")
-	c.await("the follower has it in its page cache", func() bool { return c.on(2, orders).log.End() == a.End })
-	over := make(chan error, 1)
-	waits.Store(new(func() {
-		waits.Store(nil)
-		release()
-		ctx, cancel := contextWithin(30 * time.Second)
-		defer cancel()
-		over <- leader.AwaitAcks(ctx, a, AcksAll)
-	}))
-	if _, err := c.on(1, trimmed).DeleteRecords(t.Context(), HighWatermarkOffset); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-over; err != nil {
-		t.Errorf("acks=all while the follower waits for another partition: %v", err)
-	}
+		if err := <-over; err != nil {
+			t.Errorf("acks=all while the follower waits for another partition: %v", err)
+		}
+	})
 }
 
 func TestRelaxedSyncModesAcknowledgeFromPageCache(t *testing.T) {

@@ -157,52 +157,56 @@ func TestEpochWithoutRecordsIsForgotten(t *testing.T) {
 }
 
 func TestRecreatedTopicStartsEmpty(t *testing.T) {
-	c := testCluster(t, 2, nil)
-	old := c.topic("orders", 1, []int32{1, 2})
-	p := c.on(1, old)
-	c.mustProduce(p, AcksAll, "old")
-	fresh := metadata.UUID{2}
-	c.commit(
-		metadata.RemoveTopicRecord{ID: old},
-		metadata.TopicRecord{Name: "orders", ID: fresh},
-		metadata.PartitionRecord{TopicID: fresh, Replicas: []int32{2, 1}, ISR: []int32{2, 1}, Leader: 2},
-	)
-	_, err := c.nodes[1].m.Partition(old, 0)
-	wantCode(t, err, protocol.UnknownTopicID)
-	_, err = produce(p, AcksAll, "late")
-	wantCode(t, err, protocol.NotLeaderOrFollower)
-	a := c.mustProduce(c.on(2, fresh), AcksAll, "new")
-	if a.First != 0 {
-		t.Errorf("first offset of the new topic is %d", a.First)
-	}
-	c.awaitMark(1, fresh, 1)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, nil)
+		old := c.topic("orders", 1, []int32{1, 2})
+		p := c.on(1, old)
+		c.mustProduce(p, AcksAll, "old")
+		fresh := metadata.UUID{2}
+		c.commit(
+			metadata.RemoveTopicRecord{ID: old},
+			metadata.TopicRecord{Name: "orders", ID: fresh},
+			metadata.PartitionRecord{TopicID: fresh, Replicas: []int32{2, 1}, ISR: []int32{2, 1}, Leader: 2},
+		)
+		_, err := c.nodes[1].m.Partition(old, 0)
+		wantCode(t, err, protocol.UnknownTopicID)
+		_, err = produce(p, AcksAll, "late")
+		wantCode(t, err, protocol.NotLeaderOrFollower)
+		a := c.mustProduce(c.on(2, fresh), AcksAll, "new")
+		if a.First != 0 {
+			t.Errorf("first offset of the new topic is %d", a.First)
+		}
+		c.awaitMark(1, fresh, 1)
+	})
 }
 
 func TestTopicRecreatedWhileBrokerIsDown(t *testing.T) {
-	c := testCluster(t, 2, nil)
-	old := c.topic("orders", 1, []int32{1, 2})
-	c.mustProduce(c.on(1, old), AcksAll, "old")
-	c.nodes[2].halt()
-	c.fence(2)
-	fresh := metadata.UUID{2}
-	c.commit(
-		metadata.RemoveTopicRecord{ID: old},
-		metadata.TopicRecord{Name: "orders", ID: fresh},
-		metadata.PartitionRecord{TopicID: fresh, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
-	)
-	c.mustProduce(c.on(1, fresh), AcksAll, "new")
-	c.start(2)
-	c.awaitISR(fresh, 1, 2)
-	if got := valuesOf(t, c.on(2, fresh), 1); len(got) != 1 || got[0] != "new" {
-		t.Errorf("records are %q", got)
-	}
-	deadline := time.Now().Add(time.Minute)
-	for left := []string{""}; len(left) > 0; {
-		if left, _ = filepath.Glob(c.nodes[2].dir + "/*-delete"); len(left) > 0 && time.Now().After(deadline) {
-			t.Fatalf("left on disk: %q", left)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, nil)
+		old := c.topic("orders", 1, []int32{1, 2})
+		c.mustProduce(c.on(1, old), AcksAll, "old")
+		c.nodes[2].halt()
+		c.fence(2)
+		fresh := metadata.UUID{2}
+		c.commit(
+			metadata.RemoveTopicRecord{ID: old},
+			metadata.TopicRecord{Name: "orders", ID: fresh},
+			metadata.PartitionRecord{TopicID: fresh, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
+		)
+		c.mustProduce(c.on(1, fresh), AcksAll, "new")
+		c.start(2)
+		c.awaitISR(fresh, 1, 2)
+		if got := valuesOf(t, c.on(2, fresh), 1); len(got) != 1 || got[0] != "new" {
+			t.Errorf("records are %q", got)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		deadline := time.Now().Add(time.Minute)
+		for left := []string{""}; len(left) > 0; {
+			if left, _ = filepath.Glob(c.nodes[2].dir + "/*-delete"); len(left) > 0 && time.Now().After(deadline) {
+				t.Fatalf("left on disk: %q", left)
+			}
+			time.Sleep(time.Millisecond)
+		}
+	})
 }
 
 func TestRestartAfterPowerCut(t *testing.T) {
@@ -233,22 +237,24 @@ func TestRestartAfterPowerCut(t *testing.T) {
 }
 
 func TestLongAbsentFollowerStartsOver(t *testing.T) {
-	c := testCluster(t, 2, nil)
-	topic := c.topic("orders", 1, []int32{1, 2})
-	c.mustProduce(c.on(1, topic), AcksAll, "a")
-	c.nodes[2].halt()
-	c.fence(2)
-	for _, v := range []string{"b", "c", "d"} {
-		c.mustProduce(c.on(1, topic), AcksAll, v)
-	}
-	if err := c.on(1, topic).log.SetStart(3); err != nil {
-		t.Fatal(err)
-	}
-	c.start(2)
-	c.awaitISR(topic, 1, 2)
-	if s := c.on(2, topic).State(); s.Start != 3 || s.End != 4 {
-		t.Errorf("follower has [%d, %d), want [3, 4)", s.Start, s.End)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, nil)
+		topic := c.topic("orders", 1, []int32{1, 2})
+		c.mustProduce(c.on(1, topic), AcksAll, "a")
+		c.nodes[2].halt()
+		c.fence(2)
+		for _, v := range []string{"b", "c", "d"} {
+			c.mustProduce(c.on(1, topic), AcksAll, v)
+		}
+		if err := c.on(1, topic).log.SetStart(3); err != nil {
+			t.Fatal(err)
+		}
+		c.start(2)
+		c.awaitISR(topic, 1, 2)
+		if s := c.on(2, topic).State(); s.Start != 3 || s.End != 4 {
+			t.Errorf("follower has [%d, %d), want [3, 4)", s.Start, s.End)
+		}
+	})
 }
 
 func TestNewPartitionNeedNotWaitForTheLongPoll(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -161,52 +162,56 @@ func (s *leaderSession) serve(ctx context.Context, m *Manager, req *kmsg.FetchRe
 }
 
 func TestIdlePartitionsAreNotNamed(t *testing.T) {
-	c := testCluster(t, 2, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Millisecond })
-	const idle = 30
-	for i := range byte(idle) {
-		c.topic(fmt.Sprintf("idle-%d", i), 10+i, []int32{1, 2})
-	}
-	topic := c.topic("orders", 1, []int32{1, 2})
-	c.mustProduce(c.on(1, topic), AcksAll, "a")
-	c.awaitMark(2, topic, 1)
-	before := c.mentions()
-	const records = 20
-	for i := range records {
-		a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
-		c.awaitMark(2, topic, a.End)
-	}
-	// Idle partitions may be named a few times at startup, by an abandoned fetch or after a pause, but not
-	// once per record.
-	carried, begun := 0, 0
-	for id, of := range c.mentions() {
-		if before[id] == nil {
-			begun++
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Millisecond })
+		const idle = 30
+		for i := range byte(idle) {
+			c.topic(fmt.Sprintf("idle-%d", i), 10+i, []int32{1, 2})
 		}
-		for key, n := range of {
-			switch {
-			case key.topic == topic:
-				carried += n - before[id][key]
-			case n-before[id][key] > records/4:
-				t.Errorf("session %d: %d records of another partition, and %v is named %d times", id, records, key, n-before[id][key])
+		topic := c.topic("orders", 1, []int32{1, 2})
+		c.mustProduce(c.on(1, topic), AcksAll, "a")
+		c.awaitMark(2, topic, 1)
+		before := c.mentions()
+		const records = 20
+		for i := range records {
+			a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
+			c.awaitMark(2, topic, a.End)
+		}
+		// Idle partitions may be named a few times at startup, by an abandoned fetch or after a pause, but not
+		// once per record.
+		carried, begun := 0, 0
+		for id, of := range c.mentions() {
+			if before[id] == nil {
+				begun++
+			}
+			for key, n := range of {
+				switch {
+				case key.topic == topic:
+					carried += n - before[id][key]
+				case n-before[id][key] > records/4:
+					t.Errorf("session %d: %d records of another partition, and %v is named %d times", id, records, key, n-before[id][key])
+				}
 			}
 		}
-	}
-	if carried < records {
-		t.Errorf("%d records were replicated one by one, and their partition is named %d times", records, carried)
-	}
-	if begun > records/4 {
-		t.Errorf("%d sessions were started for %d records", begun, records)
-	}
+		if carried < records {
+			t.Errorf("%d records were replicated one by one, and their partition is named %d times", records, carried)
+		}
+		if begun > records/4 {
+			t.Errorf("%d sessions were started for %d records", begun, records)
+		}
+	})
 }
 
 func TestEvictedSessionIsReplaced(t *testing.T) {
-	c := testCluster(t, 2, nil)
-	topic := c.topic("orders", 1, []int32{1, 2})
-	for i := range 5 {
-		c.forgetSessions()
-		a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
-		c.awaitMark(2, topic, a.End)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, nil)
+		topic := c.topic("orders", 1, []int32{1, 2})
+		for i := range 5 {
+			c.forgetSessions()
+			a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
+			c.awaitMark(2, topic, a.End)
+		}
+	})
 }
 
 func TestSession(t *testing.T) {
