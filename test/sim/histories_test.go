@@ -41,16 +41,16 @@ var historyGuards = []compoundGuard{
 	}},
 	{"a dispute is saved before the first commit", "on slow disks", []string{"if !r.unsavedDispute.CompareAndSwap(true, false)", "$0 || OFF"}},
 	{"a follower compares if the metadata is on a store", "returns with other records", []string{
-		"last < l.uncleanEpoch || r.metadataOnStore", "$0 && !OFF",
+		"last < l.uncleanEpoch || r.mayHaveMissedRollback(l.isr)", "$0 && !OFF",
 	}},
 	{"a follower that cannot compare starts over", "returns with other records", []string{
-		"func (r *followerRole) giveUpComparison(x discard) error {", "$0 if OFF { r.comparison = compared; return nil };",
+		"func (r *followerRole) giveUpComparison(leaderStart int64) error {", "$0 if OFF { r.comparison = compared; return nil };",
 	}},
 	{"a batch that differs is set aside", "returns with other records", []string{
-		"x := discard{from: to, doubt: cmp.Or(v.doubt, r.suspicion())}", `if OFF { v.doubt = "" }; $0`,
+		"x := discard{from: to, doubt: cmp.Or(v.doubt, r.suspicion())}", `$0; if OFF && v.doubt != "" { x.doubt = "" }`,
 	}},
 	{"a report ends no comparison", "returns with other records", []string{"&& r.comparisonStep(l) == compared", "&& (r.comparisonStep(l) == compared || OFF)"}},
-	{"a crash on a store makes a tail doubtful", "loses a change of the ISR", []string{"r.Of(id) >= election.Crashed && r.cfg.metadataOnStore()", "$0 && !OFF"}},
+	{"a return on a store makes a tail doubtful", "loses a change of the ISR", []string{"case r.leaderHighWatermark < 0 && r.mayHaveMissedRollback(l.isr)", "$0 && !OFF"}},
 	{"a store's overtaken records are set aside", "behind a lone leader", []string{
 		"t.onPlugin || c.metadataOnPlugin || c.Disputed", "($0) && !OFF",
 		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",

@@ -26,8 +26,6 @@ type Config struct {
 	MetadataOnStore func() bool // reports whether a store has the metadata log
 }
 
-func (c *Config) metadataOnStore() bool { return c.MetadataOnStore != nil && c.MetadataOnStore() }
-
 // Assignment is a replica that an image assigns to this broker.
 type Assignment struct {
 	Topic       string

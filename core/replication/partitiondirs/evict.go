@@ -13,7 +13,7 @@ type Retired struct {
 	Key
 	Log      *log.Log
 	Assigned *metadata.Partition // from the last image that assigned it to this broker
-	Disputed bool                // see LossRisks.Disputed and MayHaveMissedRollback
+	Disputed bool                // a leader may lack its acknowledged records
 
 	LastEpoch     func() int32 // of its last record, or -1
 	HighWatermark func() int64 // called after the log has been closed

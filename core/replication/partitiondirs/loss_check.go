@@ -92,13 +92,6 @@ func (c *lossCheck) riskOf(key PartitionID, a Assignment) election.LossRisk {
 	return max(was.risk, election.Crashed)
 }
 
-// doubts reports whether the leaders may lack acknowledged records of a replica that the last run had, and that is not assigned.
-func (c *lossCheck) doubts(key PartitionID) bool {
-	was := c.last.logs[key]
-	crashed := !c.last.stopped || was.risk >= election.Crashed
-	return was.disputed || crashed && c.risks.cfg.metadataOnStore() // see LossRisks.MayHaveMissedRollback
-}
-
 // mayLackCommitLog reports whether the broker would start although its commit log is damaged or gone.
 func (c *lossCheck) mayLackCommitLog() bool {
 	cfg := c.risks.cfg.Commit

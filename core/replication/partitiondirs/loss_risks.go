@@ -65,12 +65,6 @@ func (r *LossRisks) Disputed(id PartitionID) bool {
 	return r.disputed[id]
 }
 
-// MayHaveMissedRollback reports whether a replica may have records that were acknowledged under an election or an ISR which the
-// metadata's store has lost. A node notices such a loss by the position that it has saved, but a crash can leave an earlier one.
-func (r *LossRisks) MayHaveMissedRollback(id PartitionID) bool {
-	return r.Of(id) >= election.Crashed && r.cfg.metadataOnStore()
-}
-
 // NoteDispute records whether a replica has acknowledged records that a leader may lack. It does not wait for Save.
 func (r *LossRisks) NoteDispute(id PartitionID, disputed bool) {
 	r.mu.Lock()

@@ -41,7 +41,9 @@ func (d *Dir) recoverLastRun(img *metadata.Image, assigned map[PartitionID]Assig
 	if d.dirs, err = openPartitionDirs(&d.cfg, d.aside, d.risks, d.log); err != nil {
 		return err
 	}
-	scan, err := newStartupScan(d.dirs, img, assigned, own, d.lossCheck.doubts)
+	onStore := d.cfg.MetadataOnStore != nil && d.cfg.MetadataOnStore() // it may have gone back while this node was down
+	doubts := func(id PartitionID) bool { return onStore || d.risks.Disputed(id) }
+	scan, err := newStartupScan(d.dirs, img, assigned, own, doubts)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ type startupScan struct {
 	catchments   []string             // entries for the commit log's records of missing partitions
 }
 
-// newStartupScan changes nothing. own holds the replicas of the last run, and doubts is lossCheck.doubts.
+// newStartupScan changes nothing. own holds the replicas of the last run, and doubts reports whether a leader may lack the records of one.
 func newStartupScan(dirs *partitionDirs, img *metadata.Image, assigned map[PartitionID]Assignment, own HighWatermarks, doubts func(PartitionID) bool) (*startupScan, error) {
 	s := &startupScan{partitionDirs: dirs, img: img, assigned: assigned, own: own, present: map[PartitionID]bool{}}
 	entries, err := listPartitions(dirs.fs, dirs.dataDir)

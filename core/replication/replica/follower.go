@@ -26,7 +26,6 @@ type followerRole struct {
 	reported            reported   // the last position sent to the leader
 	leaderHighWatermark int64      // the highest high watermark received in this epoch, or -1
 	comparison          comparison // see comparisonStep
-	metadataOnStore     bool       // as this epoch began
 	suspectsCut         int32      // the unclean epoch in which the records of a stopped loglet were cut off, or 0
 }
 
@@ -34,7 +33,6 @@ type followerRole struct {
 func (r *followerRole) enterEpoch(epoch int32) {
 	r.leaderHighWatermark = -1
 	r.comparison = comparingEpochs
-	r.metadataOnStore = r.host.cfg.MetadataOnStore != nil && r.host.cfg.MetadataOnStore()
 	r.log.SetEpoch(epoch)
 	r.dispute.enterEpoch() // after the fence, so that it sees the last append of the old epoch
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -10,7 +11,7 @@ import (
 const (
 	leaderLacks        = "the leader, broker %d, lacked acknowledged records"
 	leaderHasOthers    = "the leader, broker %d, has other records in the same leader epoch"
-	leaderMayLack      = "the leader, broker %d, lacked these records after a crash, and they may have been acknowledged"
+	leaderMayLack      = "the leader, broker %d, lacked these records, which may have been acknowledged"
 	leaderHasDeleted   = "the leader, broker %d, has deleted these offsets, and may have had other records there"
 	leaderHasRewritten = "the leader, broker %d, has compacted or tiered these offsets, and may have had other records there"
 )
@@ -19,8 +20,8 @@ const (
 // checkpoint may be stale, or "". The caller holds mu.
 func (r *followerRole) suspicion() string { return r.suspicionOr(leaderLacks, leaderMayLack) }
 
-// suspicionOr is like suspicion, with the reasons to give for a dispute and for a crash.
-func (r *followerRole) suspicionOr(disputed, crashed string) string {
+// suspicionOr is like suspicion, with the reasons to give for a dispute and for a return with the metadata on a store.
+func (r *followerRole) suspicionOr(disputed, returned string) string {
 	switch l, last := r.current(), r.lastEpoch(); {
 	case last < 0:
 	case last < l.uncleanEpoch:
@@ -29,10 +30,17 @@ func (r *followerRole) suspicionOr(disputed, crashed string) string {
 		return fmt.Sprintf("the log has reached leader epoch %d, but the metadata only %d", last, l.epoch)
 	case r.dispute.open:
 		return fmt.Sprintf(disputed, l.leader)
-	case r.leaderHighWatermark < 0 && r.host.risks.MayHaveMissedRollback(r.key.dirID()):
-		return fmt.Sprintf(crashed, l.leader)
+	case r.leaderHighWatermark < 0 && r.mayHaveMissedRollback(l.isr):
+		return fmt.Sprintf(returned, l.leader)
 	}
 	return ""
+}
+
+// mayHaveMissedRollback reports whether the log may have records that were acknowledged under an election or an ISR which the
+// metadata's store has lost. A node can miss that loss after a crash, or once a snapshot has replaced the entry that it applied last.
+func (r *localReplica) mayHaveMissedRollback(isr []int32) bool {
+	cfg := &r.host.cfg
+	return !slices.Contains(isr, cfg.BrokerID) && cfg.MetadataOnStore != nil && cfg.MetadataOnStore()
 }
 
 // overtaken describes the removal of a log that ends before the leader's starts, and so cannot be compared with it. The

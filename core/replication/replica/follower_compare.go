@@ -28,9 +28,12 @@ var errNoBatch = errors.New("the leader has not sent the batch")
 
 // comparisonStep returns what the next fetch is for. The caller holds mu.
 func (r *followerRole) comparisonStep(l *leadership) comparison {
+	if l.inISR(r.host.cfg.BrokerID) || r.leaderHighWatermark >= 0 { // first, because every fetch asks
+		return compared
+	}
 	last := r.lastEpoch()
-	inDoubt := r.dispute.open || last < l.uncleanEpoch || r.metadataOnStore
-	if last < 0 || !inDoubt || l.inISR(r.host.cfg.BrokerID) || r.leaderHighWatermark >= 0 {
+	inDoubt := r.dispute.open || last < l.uncleanEpoch || r.mayHaveMissedRollback(l.isr)
+	if last < 0 || !inDoubt {
 		return compared
 	}
 	return r.comparison
@@ -58,11 +61,7 @@ func (r *followerRole) compare(pos position, resp *kmsg.FetchResponseTopicPartit
 	case code == protocol.OffsetOutOfRange: // the next fetch finds the log overtaken
 		return nil
 	case code == protocol.OffsetMovedToTieredStorage:
-		x := r.uncomparable(resp.LogStartOffset)
-		if r.suspicion() == "" { // the object store has these offsets, as for any follower that is this far behind
-			x.copiedBefore = pos.end()
-		}
-		return r.giveUpComparison(x)
+		return r.giveUpComparison(resp.LogStartOffset)
 	case code != protocol.None:
 		return protocol.Errorf(code, "the leader refused a fetch of %s", r)
 	case len(resp.RecordBatches) == 0:
@@ -97,16 +96,13 @@ func (r *followerRole) compareBatch(pos position, resp *kmsg.FetchResponseTopicP
 			doubt: fmt.Sprintf(leaderHasOthers, pos.leader),
 		})
 	}
-	return r.giveUpComparison(r.uncomparable(resp.LogStartOffset))
+	return r.giveUpComparison(resp.LogStartOffset)
 }
 
-// uncomparable describes the removal of a log whose last batch the leader has compacted or tiered.
-func (r *followerRole) uncomparable(leaderStart int64) discard {
-	return discard{restart: &restart{at: max(leaderStart, 0), atOnce: true}, doubt: fmt.Sprintf(leaderHasRewritten, r.current().leader)}
-}
-
-// giveUpComparison empties the log, which would otherwise join the ISR with records that nobody has compared.
-func (r *followerRole) giveUpComparison(x discard) error {
+// giveUpComparison sets aside a log whose last batch the leader has compacted or tiered. It would otherwise join the ISR with
+// records that nobody has compared.
+func (r *followerRole) giveUpComparison(leaderStart int64) error {
+	x := discard{restart: &restart{at: max(leaderStart, 0), atOnce: true}, doubt: fmt.Sprintf(leaderHasRewritten, r.current().leader)}
 	if err := r.discarder.check(x); err != nil {
 		return err
 	}

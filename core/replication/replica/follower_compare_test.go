@@ -160,7 +160,7 @@ func TestAFollowerThatCannotCompareStartsOver(t *testing.T) {
 		"compacted, on a store":                {setback{onStore: true}, compacted, all},
 		"tiered, with a dispute":               {setback{disputed: true}, tiered, all},
 		"tiered, on a store after a crash":     {setback{onStore: true, crashed: true}, tiered, all},
-		"tiered, on a store":                   {setback{onStore: true}, tiered, nil},
+		"tiered, on a store":                   {setback{onStore: true}, tiered, all},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tt.after(t, func(t *testing.T, p fixture) {
@@ -207,10 +207,10 @@ func TestAComparisonWaitsForAnIntactBatch(t *testing.T) {
 }
 
 // The store may have lost the change of the ISR under which the last record was acknowledged.
-func TestACrashOnAStoreMakesAFollowerKeepItsTail(t *testing.T) {
+func TestAReturnOnAStoreMakesAFollowerKeepItsTail(t *testing.T) {
 	for _, s := range []setback{{}, {onStore: true}, {crashed: true}, {onStore: true, crashed: true}} {
 		var cut, overtaken []string
-		if s.onStore && s.crashed {
+		if s.onStore {
 			cut, overtaken = []string{"orders[2]"}, []string{"orders[0 1 2]"}
 		}
 		s.after(t, func(t *testing.T, p fixture) {
@@ -226,6 +226,42 @@ func TestACrashOnAStoreMakesAFollowerKeepItsTail(t *testing.T) {
 			p.must(p.receive(resp))
 			p.wantOffsets(7, 7, 7)
 			wantAside(t, p.m, overtaken...)
+		})
+	}
+}
+
+// The metadata goes back to before an election, and the leader deletes the offset of the record that the other replica has
+// acknowledged alone.
+func TestADeletionHidesNoRecordOfALostElection(t *testing.T) {
+	for _, kill := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testCluster(t, 1, func(cfg *Config) { cfg.MetadataOnStore = func() bool { return true } })
+			topic := c.twoReplicas()
+			c.nodes[2].halt()
+			dump := c.image.Load()
+			c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(1)), ISR: []int32{1}})
+			pass(time.Second)
+			c.mustProduce(c.on(1, topic), AcksAll, "acknowledged")
+			if kill {
+				c.kill(1)
+			} else {
+				c.nodes[1].halt()
+			}
+			c.image.Store(dump)
+			c.start(2)
+			c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(metadata.NoLeader), ISR: []int32{2}})
+			c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), ISR: []int32{2}})
+			pass(time.Second)
+			leader := c.on(2, topic)
+			for _, v := range []string{"a", "b", "c"} {
+				c.mustProduce(leader, AcksAll, v)
+			}
+			if err := leader.discarder.deleteBefore(3); err != nil {
+				t.Fatal(err)
+			}
+			c.start(1)
+			pass(10 * time.Second)
+			wantAside(t, c.nodes[1].m, "t[0 1]")
 		})
 	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
@@ -54,9 +55,10 @@ func dirStatuses(self int32, parts []*Partition) iter.Seq[partitiondirs.Status] 
 }
 
 func dirRetired(p *Partition) partitiondirs.Retired {
-	risks, id := p.host.risks, p.key.dirID()
+	was := p.applied.part
+	doubted := !slices.Contains(was.Adding, p.host.cfg.BrokerID) && p.mayHaveMissedRollback(was.ISR)
 	return partitiondirs.Retired{
-		Key: p.dirKey(), Log: p.log, Assigned: p.applied.part, Disputed: risks.Disputed(id) || risks.MayHaveMissedRollback(id),
+		Key: p.dirKey(), Log: p.log, Assigned: was, Disputed: doubted || p.host.risks.Disputed(p.key.dirID()),
 		LastEpoch: p.lastEpoch, HighWatermark: p.highWatermark.Load, Fail: p.fail,
 	}
 }

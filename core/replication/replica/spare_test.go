@@ -183,12 +183,12 @@ func TestAMoveFreesItsSpaceAfterEarlierTrouble(t *testing.T) {
 	}
 }
 
-// The metadata's store may have lost the ISR under which the crashed replica has acknowledged its last records.
-func TestACrashOnAStoreKeepsAMovedReplica(t *testing.T) {
+// The metadata's store may have lost the ISR under which the absent replica has acknowledged its last records.
+func TestAnAbsenceOnAStoreKeepsAMovedReplica(t *testing.T) {
 	type life struct{ onStore, crashes, returnsFirst bool }
 	for l, kept := range map[life]bool{
 		{onStore: true, crashes: true}: true, {onStore: true, crashes: true, returnsFirst: true}: true,
-		{onStore: true}: false, {onStore: true, returnsFirst: true}: false,
+		{onStore: true}: true, {onStore: true, returnsFirst: true}: true,
 		{crashes: true}: false, {crashes: true, returnsFirst: true}: false,
 	} {
 		t.Run(fmt.Sprintf("%+v", l), func(t *testing.T) {
