@@ -51,6 +51,11 @@ var historyGuards = []compoundGuard{
 	}},
 	{"a report ends no comparison", "returns with other records", []string{"&& r.comparisonStep(l) == compared", "&& (r.comparisonStep(l) == compared || OFF)"}},
 	{"a return on a store makes a tail doubtful", "loses a change of the ISR", []string{"case r.leaderHighWatermark < 0 && r.mayHaveMissedRollback(l.isr)", "$0 && !OFF"}},
+	{"a return on a store makes overtaken records doubtful", "holder is overtaken", []string{
+		"x := discard{restart: &restart{at: leaderStart}, doubt: r.suspicionOr(leaderHasDeleted, leaderHasDeleted)}", `$0; if OFF && !r.dispute.open { x.doubt = "" }`,
+	}},
+	{"a replica that was moved while down is kept", "replaced while it is down", []string{"return onStore || d.risks.Disputed(id)", "return onStore && !OFF || d.risks.Disputed(id)"}},
+	{"a replica that was moved outside the ISR is kept", "replaced while it is cut off", []string{"&& p.mayHaveMissedRollback(was.ISR)", "$0 && !OFF"}},
 	{"a store's overtaken records are set aside", "behind a lone leader", []string{
 		"t.onPlugin || c.metadataOnPlugin || c.Disputed", "($0) && !OFF",
 		`if x.doubt == "" || r.pastRetention()`, "$0 || OFF",

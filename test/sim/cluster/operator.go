@@ -78,15 +78,22 @@ func (o operator) shuffle(ctx context.Context) error {
 }
 
 func (o operator) reassign(ctx context.Context, p int32, replicas, hosts int) error {
-	target := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p}
+	var chosen []int32
 	for _, i := range o.rand.Perm(hosts)[:replicas] {
-		target.Replicas = append(target.Replicas, int32(i+1))
+		chosen = append(chosen, int32(i+1))
 	}
-	o.trace.add(o.name, p, "reassigns partition %d to %v", p, target.Replicas)
+	return o.assign(ctx, o.anyBroker(), target{topic, p}, chosen)
+}
+
+// assign asks a broker to move a partition.
+func (c *client) assign(ctx context.Context, broker int32, t target, replicas []int32) error {
+	c.trace.add(c.name, t.partition, "reassigns %v to %v", t, replicas)
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = 1000
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{target}}}
-	resp, err := call[*kmsg.AlterPartitionAssignmentsResponse](ctx, o.client, o.anyBroker(), 0, req)
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: t.topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: t.partition, Replicas: replicas}},
+	}}
+	resp, err := call[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, broker, 0, req)
 	if err := cmp.Or(err, errorOf(resp.ErrorCode)); err != nil {
 		return err
 	}

@@ -58,6 +58,13 @@ var returningEpisodes = []episode{
 	{"a replica returns with other records", (*narrator).returnWithOtherRecords},
 }
 
+// In these episodes, a returning replica has the only copy of a record. They need the metadata on the database too.
+var loneHolderEpisodes = []episode{
+	{"a lone holder is overtaken", (*narrator).overtakeHolder},
+	{"a lone holder is replaced while it is down", (*narrator).moveFromStoppedHolder},
+	{"a lone holder is replaced while it is cut off", (*narrator).moveFromCutOffHolder},
+}
+
 // sagaOf takes the first episodes in turn.
 func sagaOf(s seed) saga {
 	r := s.stream("saga")
@@ -76,6 +83,9 @@ func sagaOf(s seed) saga {
 	}
 	if r.IntN(10) == 0 {
 		g.episodes = slices.Insert(g.episodes, 0, episode{"a topic moves onto the store on slow disks", (*narrator).moveOntoStoreSlowly})
+	}
+	if r.IntN(12) == 0 {
+		g.episodes[0], g.metadataOnDatabase = oneOf(r, loneHolderEpisodes...), true
 	}
 	return g
 }

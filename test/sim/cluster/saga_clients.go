@@ -157,18 +157,23 @@ func (s *scribe) trim(ctx context.Context, via *machine, t target) error {
 		return err
 	}
 	asked := s.chronicle.askToDelete(m, t, max(0, end-s.rand.Int64N(3)))
-	resp, err := call[*kmsg.DeleteRecordsResponse](ctx, s.client, int32(m.host), 2, &kmsg.DeleteRecordsRequest{
-		TimeoutMillis: 1000,
-		Topics:        []kmsg.DeleteRecordsRequestTopic{{Topic: t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: t.partition, Offset: asked.offset}}}},
-	})
-	if err != nil {
-		return err
-	}
-	if err := errorOf(resp.Topics[0].Partitions[0].ErrorCode); err != nil {
+	if err := s.deleteBefore(ctx, m, t, asked.offset); err != nil {
 		return err
 	}
 	s.chronicle.acknowledged(asked)
 	return nil
+}
+
+// deleteBefore deletes records. The chronicle does not learn of it.
+func (s *scribe) deleteBefore(ctx context.Context, m *machine, t target, offset int64) error {
+	resp, err := call[*kmsg.DeleteRecordsResponse](ctx, s.client, int32(m.host), 2, &kmsg.DeleteRecordsRequest{
+		TimeoutMillis: 1000,
+		Topics:        []kmsg.DeleteRecordsRequestTopic{{Topic: t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: t.partition, Offset: offset}}}},
+	})
+	if err != nil {
+		return err
+	}
+	return errorOf(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 func (s *scribe) findTransactionCoordinator(ctx context.Context, id string) (int32, error) {
