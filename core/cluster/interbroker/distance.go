@@ -35,6 +35,9 @@ type Pace struct {
 // Distant reports whether messages should overlap.
 func (p Pace) Distant() bool { return p.Depth > 0 }
 
+// Span returns the time over which Depth messages are spread. It is a little longer than the round trip.
+func (p Pace) Span() time.Duration { return time.Duration(p.Depth) * p.Gap }
+
 // PaceOf returns the pace for a distant broker.
 func PaceOf(roundTrip time.Duration) Pace {
 	gap := max(roundTrip/(MaxDepth-spareDepth), minGap)

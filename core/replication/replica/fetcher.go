@@ -160,7 +160,7 @@ func (f *fetcher) run(ctx context.Context) {
 		f.asking.Store(false)
 		if err == nil {
 			failures, f.lastErr = 0, ""
-			err = f.proceed(ctx, resp)
+			err = f.proceed(ctx, resp, time.Since(now))
 		}
 		f.link.answered(err, f.set.cfg.FetchMaxBytes)
 		switch {
@@ -176,11 +176,11 @@ func (f *fetcher) run(ctx context.Context) {
 	}
 }
 
-// proceed applies a response, and returns when the next ordinary fetch is due.
-func (f *fetcher) proceed(ctx context.Context, resp *kmsg.FetchResponse) error {
+// proceed applies a response that has taken so long, and returns when the next ordinary fetch is due.
+func (f *fetcher) proceed(ctx context.Context, resp *kmsg.FetchResponse, took time.Duration) error {
 	f.session.answered(resp)
 	c := f.apply(f.session.positions, resp)
-	if c.bytes > 0 && f.pace().Distant() {
+	if f.earlyFetchesPay(c.bytes, took) {
 		return f.fetchEarly(ctx)
 	}
 	c.awaitDurable(ctx)

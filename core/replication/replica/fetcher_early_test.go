@@ -78,14 +78,39 @@ func TestFetchesAndReportsOverlapWhileRecordsFlow(t *testing.T) {
 				}
 			}
 			l.wantOffsets(0, 1, 6)
-			pass(earlyFor)
-			for range testDepth {
-				l.answer(l.response(0, 1))
-			}
-			if l.answer(l.response(0, 1)) || len(l.waiting) != 1 {
-				t.Errorf("%s: an idle follower fetches early", mode)
-			}
 		}, "durability.sync", mode)
+	}
+}
+
+// idle answers fetches without records until an ordinary one is answered, and returns the number of early ones.
+func (l distantLeader) idle() (early int) {
+	for l.answer(l.response(0, 1)) {
+		early++
+	}
+	return early
+}
+
+// A starved CPU makes leaders look distant, so empty fetches would keep an overloaded cluster overloaded.
+func TestEarlyFetchesFollowTheRecords(t *testing.T) {
+	const afterRecords = 2*testDepth - 1 // an empty window, and the fetches that were sent during it
+	for name, tt := range map[string]struct {
+		lull           time.Duration
+		batches, early int
+	}{
+		"a single record":     {lull: 200 * time.Millisecond, batches: 1},
+		"a record right away": {batches: 1, early: afterRecords},
+		"a slow, large reply": {lull: 200 * time.Millisecond, batches: bulkBytes / record.HeaderSize, early: afterRecords},
+	} {
+		withDistantLeader(t, func(t *testing.T, l distantLeader) {
+			if early := l.idle(); early != afterRecords || len(l.waiting) != 1 {
+				t.Fatalf("got %d early fetches after the last record, and %d waiting; want %d and 1", early, len(l.waiting), afterRecords)
+			}
+			pass(tt.lull)
+			l.answer(l.response(int64(tt.batches), 1))
+			if early := l.idle(); early != tt.early {
+				t.Errorf("%s: got %d early fetches, want %d", name, early, tt.early)
+			}
+		})
 	}
 }
 
