@@ -25,6 +25,7 @@ type incident struct {
 	*mishap
 	victims    []*machine
 	behind     []*machine // stopped long before the mishap, and started before the other bystanders
+	headStart  bool       // the victims are started long before the other bystanders
 	inTurn     bool       // the bystanders stopped cleanly, before the victims
 	partition  target     // that a mishap of one partition strikes
 	replicated int64      // every replica of it has the records before this offset
@@ -153,6 +154,8 @@ func (i *incident) shutDown(ctx context.Context) []*machine {
 	case way == 0:
 		i.stop(ctx, i.victims, gap)
 		return i.victims
+	case way == 3 && i.is(syncsLazily):
+		i.addVictim(ctx)
 	case way == 4 && i.is(syncsLazily):
 		i.leaveOneBehind(ctx)
 	case way <= 2: // in turn, which leaves the victims alone in every ISR
@@ -167,10 +170,21 @@ func (i *incident) shutDown(ctx context.Context) []*machine {
 	return i.all()
 }
 
+// addVictim lets two replicas lose their last records, so that they may take each other for proof. All are killed at once,
+// and so the third has every acknowledged record.
+func (i *incident) addVictim(ctx context.Context) {
+	i.victims, i.headStart = slices.Concat(i.victims, i.shuffled(i.bystanders(i.machines))[:1]), true
+	i.insist(ctx, operator{i.client}.allInSync)
+	for _, m := range i.machines {
+		m.held.Store(true)
+		i.strike(killBroker, m, 0)
+	}
+}
+
 // leaveOneBehind stops a bystander and lets the others go on. The victims restart, which syncs all that this bystander
 // knows, so that it cannot expose their loss later.
 func (i *incident) leaveOneBehind(ctx context.Context) {
-	i.behind = i.shuffled(i.bystanders(i.machines))[:1]
+	i.behind, i.headStart = i.shuffled(i.bystanders(i.machines))[:1], true
 	i.stop(ctx, i.behind, together)
 	i.stop(ctx, i.victims, time.Millisecond)
 	i.start(ctx, i.victims, time.Millisecond)
@@ -193,7 +207,7 @@ func (i *incident) restart(ctx context.Context, stopped []*machine) {
 		i.start(ctx, i.victims, together)
 		sleep.For(ctx, apart)
 	}
-	if i.behind != nil {
+	if i.headStart {
 		i.start(ctx, slices.Concat(i.victims, i.behind), together)
 		sleep.For(ctx, 2*apart)
 	}
@@ -237,7 +251,7 @@ func (i *incident) excuse() (end func()) {
 // stop ends brokers in any order and in any way, and returns when they are gone.
 func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Duration) {
 	ways := []faultKind{stopBroker, killBroker, cutPower}
-	if i.is(syncsLazily) { // only the victim may lose its page cache
+	if i.is(syncsLazily) { // only a victim may lose its page cache
 		ways = ways[:2]
 	}
 	ways = oneOf(i.rand, ways, ways[:1], ways[1:2])
