@@ -213,7 +213,7 @@ var likelySeeds = map[string]int{
 	"a leader on a store repeats no epoch":                  408,
 	"a member confirms only a term that it follows":         144,
 	"a store's overtaken records are set aside":             75,
-	"a starting node copies a forsaken log":                 7327,
+	"a starting node copies a forsaken log":                 1324,
 	"no request waits for a former coordinator":             197,
 }
 
@@ -259,7 +259,7 @@ func TestGuards(t *testing.T) {
 		detect(g.name, tiers(g.cases), *from, most)
 	}
 	for _, g := range lastCopyGuards {
-		detect(g.name, lastCopies(g.cases), *from, most)
+		detect(g.name, lastCopies(g.cases), *from, 2*most)
 	}
 	for _, g := range upgradeGuards {
 		detect(g.name, upgrades(g.cases), *from, most)

@@ -24,7 +24,7 @@ func TestLastCopies(t *testing.T) { lastCopies(*only).run(t, *from, cmp.Or(*seed
 var lastCopyGuards = []compoundGuard{
 	// A node that was down during the election.
 	{"a label is released only by a seal", "has labels and loses power", []string{"return p.LeaderEpoch > l.Epoch && p.UncleanEpoch <= l.Epoch", "$0 || OFF"}},
-	{"a starting node copies a forsaken log", "has labels and loses power, the leader's log is removed", []string{"e.stranded == some || g.forsaken(img)", "$0 && !OFF"}},
+	{"a starting node copies a forsaken log", "has labels and loses power, the leader's log is removed, other topics leave later", []string{"e.stranded == some || g.forsaken(img)", "$0 && !OFF"}},
 	{"a starting node reads a log without labels", "has no room for labels and loses power", []string{"case e.stranded == unknown &&", "$0 !OFF &&"}},
 	// A node that runs.
 	{"a running node keeps records without a label", "has no room for labels and is", []string{"ledger.noteStranded(m.logID())", "if !OFF { $0 }"}},

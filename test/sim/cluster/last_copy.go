@@ -97,6 +97,8 @@ type strander struct {
 	*stranding
 	leader, keeper, straggler *machine
 	away                      time.Duration // the keeper's absence, which may end at any point of the election
+	// alone means that the keeper misses the first election, and that no partition has the records by luck.
+	alone bool
 }
 
 // run ends with a check that every acknowledged record is still somewhere. The cluster need not recover.
@@ -133,6 +135,10 @@ func newStrander(s *stranding, m mover) *strander {
 		leader = second
 	}
 	o := &strander{mover: m, stranding: s, leader: m.machines[leader-1], away: between(m.rand, 2*time.Second, apart)}
+	if s.absence == losesPower && m.rand.IntN(2) == 0 {
+		o.alone = true
+		o.away += apart / 2 // the leader's start waits for the keeper, and then for its own session to expire
+	}
 	o.keeper, o.straggler = o.leader.next(), o.leader.next().next()
 	if m.rand.IntN(2) == 0 {
 		o.keeper, o.straggler = o.straggler, o.keeper
@@ -183,9 +189,12 @@ func (o *strander) writeWithoutStraggler(ctx context.Context) {
 	if o.others == leaveLater || o.absence == takesPart {
 		cut += apart / 2
 	}
+	if o.alone && o.others == leaveLater {
+		cut += apart // a loglet that recovers would give the straggler the records
+	}
 	o.trace.add("FAULT", anyPartition, "the topics' plugins of %v are cut off for %v", o.straggler, cut)
 	o.straggler.process.Load().carriers.cut.extend(cut)
-	if o.absence != losesPower || o.rand.IntN(2) == 0 {
+	if o.absence != losesPower || o.alone || o.rand.IntN(2) == 0 {
 		o.trace.add("FAULT", anyPartition, "%v receives no entries of loglets", o.keeper)
 		o.keeper.logletsLagging.extend(strandingWrites + o.away)
 	}
@@ -230,7 +239,7 @@ func (o *strander) strand(ctx context.Context) {
 	}
 	o.trace.add("FAULT", anyPartition, "the loglets of %v are removed", o.leader)
 	o.leader.groups.erase()
-	if o.rand.IntN(2) == 0 { // a power cut may spare the unsynced records
+	if o.alone || o.rand.IntN(2) == 0 { // a power cut may spare the unsynced records
 		o.trace.add("FAULT", anyPartition, "so are its partitions of %s", topic)
 		for p := range int32(partitions) {
 			o.leader.drive.Restore(filepath.Join(dataDir, target{topic, p}.String()), nil)
