@@ -61,6 +61,11 @@ func (f *fact) String() string {
 	return fmt.Sprintf("%s %s at offset %d of %v", f.kind, f.value, f.offset, f.target)
 }
 
+// repeats reports whether f is a deletion that an earlier one has already carried out. Acknowledging it continues no history.
+func (f *fact) repeats(earlier *fact) bool {
+	return f.kind == aDeletion && earlier.kind == aDeletion && f.target == earlier.target && f.offset <= earlier.offset
+}
+
 // standpoint is how a machine would serve a request at some instant.
 type standpoint struct {
 	process  *process
@@ -236,9 +241,11 @@ func (h *chronicle) acknowledged(f *fact) {
 	if f.before.unleased { // it needs no right, and only its records must be kept or set aside
 		return
 	}
+	if !slices.ContainsFunc(e.owed, f.repeats) {
+		e.last = f.sent
+	}
 	e.owed = append(e.owed, f)
 	e.doubtful[f] = f.database != nil && !certain
-	e.last = f.sent
 	if e.first.IsZero() {
 		e.first = f.acked
 	}
